@@ -16,7 +16,7 @@ export type TaskAccessHandler = (
   signal: AbortSignal,
 ) => Promise<void>
 
-export interface TaskAccessListenerParts {
+export interface TaskAccessListenerDeps {
   readonly dialer: RpcDialer
   readonly serve: TaskAccessHandler
   readonly clock: Clock
@@ -28,14 +28,14 @@ export interface TaskAccessListenerParts {
  * delivered the request.
  */
 export class TaskAccessListener implements AsyncDisposable {
-  readonly #parts: TaskAccessListenerParts
+  readonly #deps: TaskAccessListenerDeps
   readonly #group: TaskGroup
   readonly #pool: ManagerConnectionPool
 
-  constructor(parts: TaskAccessListenerParts) {
-    this.#parts = parts
-    this.#group = new TaskGroup(parts.logger)
-    this.#pool = new ManagerConnectionPool(parts.dialer, parts.clock)
+  constructor(deps: TaskAccessListenerDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
+    this.#pool = new ManagerConnectionPool(deps.dialer, deps.clock)
   }
 
   /** Listens during one session. Ends when the manager ends the stream; rejects when it breaks. */
@@ -52,13 +52,13 @@ export class TaskAccessListener implements AsyncDisposable {
   async #answer({ relayId, managerAddr }: Summons, signal: AbortSignal): Promise<void> {
     using pooled = this.#pool.take(managerAddr)
     try {
-      await this.#parts.serve(
+      await this.#deps.serve(
         parts => pooled.client.stream(RELAY_NODE_RPC.answer, withRelayId(relayId, parts), { signal }),
         signal,
       )
     } catch (err) {
       // The requester gets the error from its own end of the connection, or has disconnected.
-      this.#parts.logger.debug('a connection to a manager broke', { manager: managerAddr, err })
+      this.#deps.logger.debug('a connection to a manager broke', { manager: managerAddr, err })
     }
   }
 }

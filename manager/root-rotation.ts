@@ -16,7 +16,7 @@ const NEXT_BATCH_MS = 3_000
 const BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
 
 /** Dependencies of RootRotation. */
-export interface RootRotationParts {
+export interface RootRotationDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
@@ -31,7 +31,7 @@ export interface RootRotationParts {
  * for one leadership; all state is in the store.
  */
 export class RootRotation implements AsyncDisposable {
-  readonly #parts: RootRotationParts
+  readonly #deps: RootRotationDeps
   readonly #group: TaskGroup
   readonly #changed = new WorkQueue<'changed'>()
   /** Nodes that were asked to renew for `#signer`. */
@@ -40,13 +40,13 @@ export class RootRotation implements AsyncDisposable {
   #nextBatchAtMs = 0
   #timer: Timer | undefined
 
-  constructor(parts: RootRotationParts) {
-    this.#parts = parts
-    this.#group = new TaskGroup(parts.logger)
+  constructor(deps: RootRotationDeps) {
+    this.#deps = deps
+    this.#group = new TaskGroup(deps.logger)
   }
 
   start(): void {
-    this.#group.run('watch certificates', signal => followStore(this.#parts, commit => this.#observe(commit), signal))
+    this.#group.run('watch certificates', signal => followStore(this.#deps, commit => this.#observe(commit), signal))
     this.#group.run('renew certificates', signal => this.#work(signal))
   }
 
@@ -67,7 +67,7 @@ export class RootRotation implements AsyncDisposable {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts
+    const { clock, logger } = this.#deps
     for (let failures = 0; ;) {
       await this.#changed.ready(signal)
       this.#changed.take()
@@ -84,7 +84,7 @@ export class RootRotation implements AsyncDisposable {
   }
 
   async #advance(signal: AbortSignal): Promise<void> {
-    const { store, logger, joinToken } = this.#parts
+    const { store, logger, joinToken } = this.#deps
     const view = store.view()
     const rootCa = view.cluster()?.rootCa
     if (rootCa === undefined) return
@@ -101,7 +101,7 @@ export class RootRotation implements AsyncDisposable {
   }
 
   #askNextBatch(due: readonly string[]): void {
-    const { clock, refreshSessions, logger } = this.#parts
+    const { clock, refreshSessions, logger } = this.#deps
     const remaining = due.filter(id => !this.#asked.has(id))
     if (remaining.length === 0) return
     const nowMs = clock.monotonicMs()

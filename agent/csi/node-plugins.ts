@@ -11,7 +11,7 @@ import type { EnabledPlugin, EnabledPlugins } from '../engine/plugin/enabled-plu
 /** A slow plugin must not delay the node's session. Its answer goes into a later description. */
 const DESCRIBE_WAIT_MS = 1_000
 
-export interface NodePluginsParts {
+export interface NodePluginsDeps {
   readonly plugins: Pick<EnabledPlugins, 'list'>
   readonly callCsi: CallCsi
   readonly clock: Clock
@@ -27,21 +27,21 @@ interface Entry {
 
 /** The CSI plugins of this host for the node's description. NodeGetInfo is called once for each version of a plugin. */
 export class NodePlugins implements AsyncDisposable {
-  readonly #parts: NodePluginsParts
+  readonly #deps: NodePluginsDeps
   readonly #tasks: TaskGroup
   readonly #answered: Wakeup
   /** By plugin name. */
   #entries = new Map<string, Entry>()
 
-  constructor(parts: NodePluginsParts) {
-    this.#parts = parts
-    this.#tasks = new TaskGroup(parts.logger)
-    this.#answered = new Wakeup(parts.clock)
+  constructor(deps: NodePluginsDeps) {
+    this.#deps = deps
+    this.#tasks = new TaskGroup(deps.logger)
+    this.#answered = new Wakeup(deps.clock)
   }
 
   /** @returns undefined without any CSI plugin */
   async describe(): Promise<CsiPlugins | undefined> {
-    const { plugins, clock } = this.#parts
+    const { plugins, clock } = this.#deps
     this.#entries = new Map(plugins.list('csinode').map(plugin => [plugin.name, this.#entryOf(plugin)]))
     const entries = [...this.#entries.values()]
     const endMs = clock.monotonicMs() + DESCRIBE_WAIT_MS
@@ -66,7 +66,7 @@ export class NodePlugins implements AsyncDisposable {
   }
 
   async #ask({ name, socketPath }: EnabledPlugin, entry: Entry, signal: AbortSignal): Promise<void> {
-    const { callCsi, logger } = this.#parts
+    const { callCsi, logger } = this.#deps
     entry.isAsking = true
     try {
       const info = await callCsi(socketPath, NODE_RPC.nodeGetInfo, {}, { signal, timeoutMs: CSI_QUERY_TIMEOUT_MS })

@@ -19,7 +19,7 @@ const RETRY_MS = 250
 /** Backoff between polls while no manager responds. */
 const POLL_BACKOFF = { baseMs: 250, maxMs: 2_000 }
 
-export interface NodeVolumesParts {
+export interface NodeVolumesDeps {
   readonly leader: VolumeLeader
   readonly mounter: Mounter
   /** Task ids of the running containers that mount the volume; '' for a container without a task. */
@@ -40,7 +40,7 @@ interface Hold {
  * volume or claim is reported as given up only when no container that used it runs or is starting.
  */
 export class NodeVolumes implements AsyncDisposable {
-  readonly #parts: NodeVolumesParts
+  readonly #deps: NodeVolumesDeps
   readonly #tasks: TaskGroup
   readonly #changed: Wakeup
   readonly #locks = new KeyedMutex()
@@ -50,10 +50,10 @@ export class NodeVolumes implements AsyncDisposable {
   #assignments: ReadonlyMap<string, VolumeAssignment> | undefined
   #isPolling = false
 
-  constructor(parts: NodeVolumesParts) {
-    this.#parts = parts
-    this.#tasks = new TaskGroup(parts.logger)
-    this.#changed = new Wakeup(parts.clock)
+  constructor(deps: NodeVolumesDeps) {
+    this.#deps = deps
+    this.#tasks = new TaskGroup(deps.logger)
+    this.#changed = new Wakeup(deps.clock)
   }
 
   /** Starts to poll the leader; idempotent. Nodes without CSI never do. */
@@ -73,7 +73,7 @@ export class NodeVolumes implements AsyncDisposable {
     signal: AbortSignal,
   ): Promise<void> {
     this.startPolling()
-    for (const backoff = new Backoff({ ...CSI_BACKOFF, random: this.#parts.random }); ;) {
+    for (const backoff = new Backoff({ ...CSI_BACKOFF, random: this.#deps.random }); ;) {
       signal.throwIfAborted()
       const assignments = this.#granted(task)
       if (assignments === undefined) {
@@ -88,13 +88,13 @@ export class NodeVolumes implements AsyncDisposable {
       } finally {
         this.#holds.delete(hold)
       }
-      await this.#parts.clock.sleep(backoff.next(), signal)
+      await this.#deps.clock.sleep(backoff.next(), signal)
     }
   }
 
   /** Resolves when the leader has taken back all volumes, or after `timeoutMs`. */
   async untilReleased(timeoutMs: number): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const endMs = clock.monotonicMs() + timeoutMs
     while ((this.#assignments?.size ?? 0) > 0 && clock.monotonicMs() < endMs)
       await this.#changed.wait(this.#tasks.signal, endMs - clock.monotonicMs())
@@ -102,7 +102,7 @@ export class NodeVolumes implements AsyncDisposable {
 
   /** Tries once to unmount all volumes, after the tasks of a node that leaves the cluster were removed. */
   async unmountAll(): Promise<void> {
-    const { mounter, logger } = this.#parts
+    const { mounter, logger } = this.#deps
     const unmount = (id: string): Promise<void> =>
       this.#locks
         .run(id, () => mounter.unmount(id, this.#tasks.signal))
@@ -138,7 +138,7 @@ export class NodeVolumes implements AsyncDisposable {
       // The task's end does not cancel the call: the plugin might finish it after the unmount that follows.
       const mounted = this.#locks.run(id, async () => {
         signal.throwIfAborted()
-        return this.#parts.mounter.mount(assignment, this.#tasks.signal)
+        return this.#deps.mounter.mount(assignment, this.#tasks.signal)
       })
       mounted.catch(() => undefined)
       try {
@@ -154,7 +154,7 @@ export class NodeVolumes implements AsyncDisposable {
   }
 
   async #reportError(id: string, error: string, signal: AbortSignal): Promise<void> {
-    const { leader, logger } = this.#parts
+    const { leader, logger } = this.#deps
     const publication = this.#assignments?.get(id)?.publication
     if (error !== '') logger.warn('a CSI node call failed, trying again', { volumeId: id, err: error })
     if (publication === undefined || publication.error === error) return
@@ -164,7 +164,7 @@ export class NodeVolumes implements AsyncDisposable {
   }
 
   async #poll(signal: AbortSignal): Promise<void> {
-    const { leader, mounter, clock, logger } = this.#parts
+    const { leader, mounter, clock, logger } = this.#deps
     for (let known = '', failures = 0; ;) {
       try {
         const { revision, assignments } = await leader.poll(known, signal)
@@ -192,14 +192,14 @@ export class NodeVolumes implements AsyncDisposable {
    */
   #dueRelease(id: string): 'volume' | 'claim' | undefined {
     const assignment = this.#assignments?.get(id)
-    if (assignment === undefined) return this.#parts.mounter.ids().includes(id) ? 'volume' : undefined
+    if (assignment === undefined) return this.#deps.mounter.ids().includes(id) ? 'volume' : undefined
     if (assignment.publication?.state !== 'published') return 'volume'
     return assignment.claim?.isRevoked === true ? 'claim' : undefined
   }
 
   /** Releases a volume or claim, and repeats the report until a poll shows that the leader has stored it. */
   async #release(id: string, signal: AbortSignal): Promise<void> {
-    const { leader, clock, random, logger } = this.#parts
+    const { leader, clock, random, logger } = this.#deps
     const backoff = new Backoff({ ...CSI_BACKOFF, random })
     while (this.#dueRelease(id) !== undefined) {
       let delayMs = RETRY_MS
@@ -228,12 +228,12 @@ export class NodeVolumes implements AsyncDisposable {
     if (due === undefined) return undefined
     // Read the holds before listing containers: a hold that ends during the listing may have started its container.
     const starting = [...this.#holds].filter(hold => hold.assignments.some(one => one.id === id))
-    const users = [...starting.map(({ taskId }) => taskId), ...(await this.#parts.runningTasks(id))]
+    const users = [...starting.map(({ taskId }) => taskId), ...(await this.#deps.runningTasks(id))]
     const publication = assignment?.publication?.number
     const stoppedTaskId = assignment?.claim?.taskId ?? ''
     if (due === 'claim') return users.includes(stoppedTaskId) ? undefined : { id, publication, stoppedTaskId }
     if (users.length > 0) return undefined
-    await this.#parts.mounter.unmount(id, signal)
+    await this.#deps.mounter.unmount(id, signal)
     return assignment === undefined ? undefined : { id, publication, isUnmounted: true }
   }
 }

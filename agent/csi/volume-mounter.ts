@@ -29,7 +29,7 @@ export interface Mounter {
   unmount(id: string, signal: AbortSignal): Promise<void>
 }
 
-export interface VolumeMounterParts {
+export interface VolumeMounterDeps {
   readonly plugins: Pick<EnabledPlugins, 'list'>
   readonly callCsi: CallCsi
   readonly mounts: Pick<KernelMounts, 'under'>
@@ -47,7 +47,7 @@ interface OpenPlugin {
 
 /** Calls the node service of CSI plugins. A record on disk precedes the first call, so no mount is ever forgotten. */
 export class VolumeMounter implements Mounter {
-  readonly #parts: VolumeMounterParts
+  readonly #deps: VolumeMounterDeps
   readonly #records = new Map<string, VolumeAssignment>()
   /**
    * Calls that the plugin has refused, by volume id. Forgotten when the plugin recreates its socket (`socketMs` is its
@@ -55,12 +55,12 @@ export class VolumeMounter implements Mounter {
    */
   readonly #refusals = new Map<string, { readonly socketMs: number; readonly refusals: CsiRefusals }>()
 
-  constructor(parts: VolumeMounterParts) {
-    this.#parts = parts
+  constructor(deps: VolumeMounterDeps) {
+    this.#deps = deps
   }
 
   async load(): Promise<void> {
-    for await (const [, value] of this.#parts.kv.range(KEY_PREFIX, KEY_END)) {
+    for await (const [, value] of this.#deps.kv.range(KEY_PREFIX, KEY_END)) {
       const record = decode('VolumeAssignment', value)
       this.#records.set(record.id, record)
     }
@@ -77,7 +77,7 @@ export class VolumeMounter implements Mounter {
     if (!this.#records.has(id)) {
       // Without secrets: unmounting needs none.
       const value = encode('VolumeAssignment', { id, driver, info: { volumeId: info?.volumeId } })
-      await this.#parts.kv.batch([{ kind: 'put', key: KEY_PREFIX + id, value }])
+      await this.#deps.kv.batch([{ kind: 'put', key: KEY_PREFIX + id, value }])
       this.#records.set(id, decode('VolumeAssignment', value))
     }
     const request = {
@@ -93,7 +93,7 @@ export class VolumeMounter implements Mounter {
     if (stagingTargetPath !== '') await call(NODE_RPC.nodeStageVolume, request)
     await call(NODE_RPC.nodePublishVolume, { ...request, targetPath, readonly: access?.sharing === 'readonly' })
     // Without a mount, the task would write its data to this host's disk.
-    if (!this.#parts.mounts.under(path).includes(path))
+    if (!this.#deps.mounts.under(path).includes(path))
       throw unfit(`the plugin ${driver} reported success, but nothing is mounted at ${path}`)
     return path
   }
@@ -112,17 +112,17 @@ export class VolumeMounter implements Mounter {
     await call(NODE_RPC.nodeUnpublishVolume, { volumeId, targetPath }).catch(unlessDeleted)
     if (stagingTargetPath !== '')
       await call(NODE_RPC.nodeUnstageVolume, { volumeId, stagingTargetPath }).catch(unlessDeleted)
-    const [left] = paths.flatMap(path => this.#parts.mounts.under(path))
+    const [left] = paths.flatMap(path => this.#deps.mounts.under(path))
     if (left !== undefined) throw unfit(`the plugin ${record.driver} did not unmount ${left}`)
     // Never recursive, and the plugin may have removed them.
     await Promise.allSettled(paths.map(path => rmdir(path)))
-    await this.#parts.kv.batch([{ kind: 'delete', key: KEY_PREFIX + id }])
+    await this.#deps.kv.batch([{ kind: 'delete', key: KEY_PREFIX + id }])
     this.#records.delete(id)
     this.#refusals.delete(id)
   }
 
   async #open({ id, driver }: VolumeAssignment, signal: AbortSignal): Promise<OpenPlugin> {
-    const plugin = findPlugin(this.#parts.plugins.list('csinode'), driver)
+    const plugin = findPlugin(this.#deps.plugins.list('csinode'), driver)
     if (plugin === undefined) throw unfit(`the CSI plugin ${driver} is not enabled on the node`)
     const propagated = plugin.propagatedMount?.pluginPath
     if (propagated === undefined || !`${PUBLISHED}/`.startsWith(`${propagated}/`))
@@ -136,7 +136,7 @@ export class VolumeMounter implements Mounter {
     this.#refusals.set(id, { socketMs, refusals })
     const call: OpenPlugin['call'] = (method, request) =>
       refusals.unlessRefused(method, request, () =>
-        this.#parts.callCsi(plugin.socketPath, method, request, { signal, timeoutMs: CSI_TIMEOUT_MS }),
+        this.#deps.callCsi(plugin.socketPath, method, request, { signal, timeoutMs: CSI_TIMEOUT_MS }),
       )
     const { capabilities } = await call(NODE_RPC.nodeGetCapabilities, {})
     return {

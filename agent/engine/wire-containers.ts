@@ -29,7 +29,7 @@ import { StepNetworks } from './step/step-networks.ts'
 /** The parts that create, run and remove containers. */
 export type ContainerParts = Awaited<ReturnType<typeof wireContainers>>
 
-type Parts = EngineStores & {
+type Deps = EngineStores & {
   readonly networking: EngineNetworking
   readonly logs: ContainerLogs
   readonly roots: ContainerRoots
@@ -127,13 +127,13 @@ function createProcesses(options: LocalEngineOptions, stores: EngineStores, logs
   })
 }
 
-function createSteps(options: LocalEngineOptions, parts: Parts, facts: () => HostFacts) {
+function createSteps(options: LocalEngineOptions, deps: Deps, facts: () => HostFacts) {
   const { kernel, clock, random, logger } = options
-  const { tasks, launcher, snapshotter, networking, namespaces, processes, mapped, architecture } = parts
+  const { tasks, launcher, snapshotter, networking, namespaces, processes, mapped, architecture } = deps
   const cgroup = join('/', options.cgroupParent, 'builds')
   const steps = new StepExecutor({
     ...{ kernel, random, tasks, launcher, snapshotter, namespaces, processes, mapped, architecture, facts },
-    networks: new StepNetworks({ networks: networking.containers, layers: parts.images.layers, mapped, clock, tasks }),
+    networks: new StepNetworks({ networks: networking.containers, layers: deps.images.layers, mapped, clock, tasks }),
     defaults: options.containerDefaults ?? (() => NO_DEFAULTS),
     deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
     cgroupParent: cgroup,
@@ -142,9 +142,9 @@ function createSteps(options: LocalEngineOptions, parts: Parts, facts: () => Hos
   return { steps, stepLimits: new StepLimits({ kernel, clock, logger, tasks, cgroup, settings }) }
 }
 
-function createRunner(options: LocalEngineOptions, parts: Parts): ContainerRunner {
+function createRunner(options: LocalEngineOptions, deps: Deps): ContainerRunner {
   const { kernel, clock, logger, dataRoot } = options
-  const { table, roots, images, volumes, subpaths, binds, namespaces, processes, events, tasks } = parts
+  const { table, roots, images, volumes, subpaths, binds, namespaces, processes, events, tasks } = deps
   return new ContainerRunner({
     roots,
     namespaces,
@@ -168,11 +168,11 @@ function createRunner(options: LocalEngineOptions, parts: Parts): ContainerRunne
 
 function createLifecycle(
   options: LocalEngineOptions,
-  parts: Parts,
+  deps: Deps,
   runner: ContainerRunner,
 ): { readonly execs: LocalExecs; readonly lifecycle: Lifecycle } {
   const { kernel, clock, random, logger } = options
-  const { table, launcher, tasks, logs, volumes, snapshotter, events, images } = parts
+  const { table, launcher, tasks, logs, volumes, snapshotter, events, images } = deps
   const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
     runner.publish(container, action, more)
   const execs = new LocalExecs({ table, launcher, kernel, clock, random, tasks, publish })
@@ -196,7 +196,7 @@ function createLifecycle(
     tasks,
     onRemoved: container => {
       execs.forget(container)
-      parts.dockerFiles.remove(container.id)
+      deps.dockerFiles.remove(container.id)
       tasks.run('note the use of an image', () => images.marks.touch(container.record.imageId))
       // A forced removal may already have deleted the container's images.
       const left = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)
@@ -209,7 +209,7 @@ function createLifecycle(
   return { execs, lifecycle }
 }
 
-function factsOf(options: LocalEngineOptions, { mapped }: Parts, runtimeNames: readonly string[]): () => HostFacts {
+function factsOf(options: LocalEngineOptions, { mapped }: Deps, runtimeNames: readonly string[]): () => HostFacts {
   const machine = readHostFacts(options.kernel, runtimeNames, mapped !== undefined)
   return () => ({
     ...machine,
@@ -219,9 +219,9 @@ function factsOf(options: LocalEngineOptions, { mapped }: Parts, runtimeNames: r
   })
 }
 
-function createCreator(options: LocalEngineOptions, parts: Parts, facts: () => HostFacts): ContainerCreator {
+function createCreator(options: LocalEngineOptions, deps: Deps, facts: () => HostFacts): ContainerCreator {
   const { clock, random, dataRoot } = options
-  const { table, images, volumes, snapshotter, networking, binds } = parts
+  const { table, images, volumes, snapshotter, networking, binds } = deps
   return new ContainerCreator({
     table,
     images,

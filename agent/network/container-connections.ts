@@ -11,7 +11,7 @@ import type { EmitNetworkEvent } from './network-event.ts'
 import { modeNetwork, networkRefs, type AttachableEndpoints } from './overlay/attachable-endpoints.ts'
 import type { WantedNetworks } from './wanted-networks.ts'
 
-export interface ContainerConnectionsParts {
+export interface ContainerConnectionsDeps {
   readonly known: KnownNetworks
   readonly wanted: WantedNetworks
   readonly endpoints: AttachableEndpoints
@@ -24,12 +24,12 @@ export interface ContainerConnectionsParts {
 
 /** `docker network connect` and `disconnect`, and the repair of those that a crash interrupted. */
 export class ContainerConnections {
-  readonly #parts: ContainerConnectionsParts
+  readonly #deps: ContainerConnectionsDeps
   /** One lock per container, so that two changes cannot read and write its list of endpoints concurrently. */
   readonly #containerLocks = new KeyedMutex()
 
-  constructor(parts: ContainerConnectionsParts) {
-    this.#parts = parts
+  constructor(deps: ContainerConnectionsDeps) {
+    this.#deps = deps
   }
 
   async connect(ref: string, containerRef: string, settings: EndpointSettings = {}): Promise<void> {
@@ -37,14 +37,14 @@ export class ContainerConnections {
       throw new ShoalError('invalid-argument', 'no-such-container', 'invalid name or ID supplied: ""')
     const {
       container: { id },
-    } = await this.#parts.containers().find(containerRef)
+    } = await this.#deps.containers().find(containerRef)
     await this.#containerLocks.run(id, () => this.#connectNow(ref, id, settings))
   }
 
   /** @param force disconnects an endpoint whose container no longer exists, too */
   async disconnect(ref: string, containerRef: string, force: boolean): Promise<void> {
-    const found = await this.#parts.wanted.find(ref)
-    const network = this.#parts.known.exactly(found.id) ?? { ...found, type: 'overlay' }
+    const found = await this.#deps.wanted.find(ref)
+    const network = this.#deps.known.exactly(found.id) ?? { ...found, type: 'overlay' }
     const {
       container: { id },
     } = await this.#findMember(network.id, containerRef, force)
@@ -54,9 +54,9 @@ export class ContainerConnections {
   /** Writes a running container's hosts file again, after a container that it links to has got a new address. */
   async renewLinks(containerId: string): Promise<void> {
     await this.#containerLocks.run(containerId, async () => {
-      const { container } = await this.#parts.containers().find(containerId)
-      const sandbox = this.#parts.attachments.settingsOf(containerId)
-      await this.#parts.containers().endpointsChanged(containerId, container, sandbox)
+      const { container } = await this.#deps.containers().find(containerId)
+      const sandbox = this.#deps.attachments.settingsOf(containerId)
+      await this.#deps.containers().endpointsChanged(containerId, container, sandbox)
     })
   }
 
@@ -65,7 +65,7 @@ export class ContainerConnections {
    * which networks it is on; endpoints on others are removed.
    */
   async repair(container: NetworkedContainer): Promise<void> {
-    const { attachments, changes, known } = this.#parts
+    const { attachments, changes, known } = this.#deps
     const wanted = networkRefs(container).flatMap(ref => {
       const found = known.find(ref)
       return found?.kind === 'local' ? [found] : []
@@ -75,35 +75,35 @@ export class ContainerConnections {
     if (!attachments.has(container.id) || actual.some(endpoint => known.find(endpoint.networkId) === undefined)) return
     for (const { networkId } of actual.filter(endpoint => !wanted.some(network => network.id === endpoint.networkId))) {
       const sandbox = await changes.run(() => attachments.disconnect(container, networkId))
-      await this.#parts.containers().endpointsChanged(container.id, container, sandbox)
+      await this.#deps.containers().endpointsChanged(container.id, container, sandbox)
     }
     for (const network of wanted.filter(each => !actual.some(endpoint => endpoint.networkId === each.id))) {
       const disconnected = this.#without(container, network)
       const sandbox = await changes.run(() => attachments.finishDisconnect(disconnected, network.id))
-      await this.#parts.containers().endpointsChanged(container.id, disconnected, sandbox)
+      await this.#deps.containers().endpointsChanged(container.id, disconnected, sandbox)
     }
   }
 
   async #connectNow(ref: string, containerId: string, settings: EndpointSettings): Promise<void> {
-    const { container, isRunning } = await this.#parts.containers().find(containerId)
-    const found = await this.#parts.wanted.find(ref)
+    const { container, isRunning } = await this.#deps.containers().find(containerId)
+    const found = await this.#deps.wanted.find(ref)
     checkConnectable(container, found)
     if (!isRunning) {
       const endpoints = this.#withEndpoint(container, found, settings)
-      await this.#parts.containers().endpointsChanged(container.id, { ...container, endpoints }, undefined)
+      await this.#deps.containers().endpointsChanged(container.id, { ...container, endpoints }, undefined)
       return
     }
     this.#checkNotConnected(container, found)
-    const complete = await this.#parts.endpoints.completeOne(container, stableReference(ref, found), settings)
-    const network = this.#parts.known.get(found.id)
+    const complete = await this.#deps.endpoints.completeOne(container, stableReference(ref, found), settings)
+    const network = this.#deps.known.get(found.id)
     const connected = { ...container, endpoints: { ...this.#endpointsOf(container), [network.name]: settings } }
     const sandbox = await this.#join(connected, network.id, complete)
-    await this.#parts.containers().endpointsChanged(container.id, connected, sandbox)
-    this.#parts.emit('connect', { ...network, container: container.id })
+    await this.#deps.containers().endpointsChanged(container.id, connected, sandbox)
+    this.#deps.emit('connect', { ...network, container: container.id })
   }
 
   async #join(container: NetworkedContainer, networkId: string, settings: EndpointSettings): Promise<ContainerSandbox> {
-    const { attachments, changes, endpoints } = this.#parts
+    const { attachments, changes, endpoints } = this.#deps
     try {
       return await changes.run(() => attachments.connect(container, networkId, settings))
     } catch (error) {
@@ -117,7 +117,7 @@ export class ContainerConnections {
     containerId: string,
     force: boolean,
   ): Promise<void> {
-    const { attachments, changes } = this.#parts
+    const { attachments, changes } = this.#deps
     const { container, isRunning } = await this.#findMember(network.id, containerId, force)
     if (container.mode === 'host')
       throw new ShoalError(
@@ -140,9 +140,9 @@ export class ContainerConnections {
     }
     const sandbox =
       isRunning && isMember ? await changes.run(() => attachments.disconnect(disconnected, network.id)) : undefined
-    await this.#parts.endpoints.release(container.id, network.id)
-    await this.#parts.containers().endpointsChanged(container.id, disconnected, sandbox)
-    if (isRunning) this.#parts.emit('disconnect', { ...network, container: container.id })
+    await this.#deps.endpoints.release(container.id, network.id)
+    await this.#deps.containers().endpointsChanged(container.id, disconnected, sandbox)
+    if (isRunning) this.#deps.emit('disconnect', { ...network, container: container.id })
   }
 
   /** Endpoints of a stopped container with one more. If it has one on that network, the settings are merged. */
@@ -151,7 +151,7 @@ export class ContainerConnections {
     network: Identified,
     settings: EndpointSettings,
   ): NetworkedContainer['endpoints'] {
-    const known = this.#parts.known.exactly(network.id)
+    const known = this.#deps.known.exactly(network.id)
     if (known?.kind === 'local') checkEndpoint(known.record, settings)
     const endpoints = this.#endpointsOf(container)
     const key = Object.keys(endpoints).find(ref => isExact(ref, network)) ?? network.name
@@ -177,7 +177,7 @@ export class ContainerConnections {
   }
 
   #networkOfMode(container: NetworkedContainer): Identified | undefined {
-    return container.hasLeftMode === true ? undefined : this.#parts.known.find(modeNetwork(container))
+    return container.hasLeftMode === true ? undefined : this.#deps.known.find(modeNetwork(container))
   }
 
   #checkNotConnected(container: NetworkedContainer, network: Identified): void {
@@ -194,7 +194,7 @@ export class ContainerConnections {
   }
 
   #isMember({ id }: NetworkedContainer, network: Identified): boolean {
-    return this.#parts.attachments.members(network.id).some(({ container }) => container.id === id)
+    return this.#deps.attachments.members(network.id).some(({ container }) => container.id === id)
   }
 
   async #findMember(
@@ -202,11 +202,11 @@ export class ContainerConnections {
     containerRef: string,
     force: boolean,
   ): Promise<{ readonly container: NetworkedContainer; readonly isRunning: boolean }> {
-    const member = this.#parts.attachments
+    const member = this.#deps.attachments
       .members(networkId)
       .find(({ container }) => container.id === containerRef || container.name === containerRef)
     if (force && member !== undefined) return { container: member.container, isRunning: true }
-    return await this.#parts.containers().find(containerRef)
+    return await this.#deps.containers().find(containerRef)
   }
 }
 

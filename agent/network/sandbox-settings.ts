@@ -11,7 +11,7 @@ import type { NetworkRegistry } from './network-registry.ts'
 import type { Overlays } from './overlay/overlays.ts'
 import type { Sandboxes } from './sandboxes.ts'
 
-export interface SandboxSettingsParts {
+export interface SandboxSettingsDeps {
   readonly registry: NetworkRegistry
   readonly sandboxes: Sandboxes
   readonly overlays: Overlays
@@ -25,10 +25,10 @@ export interface SandboxSettingsParts {
 
 /** Network settings of a container for `docker inspect`, and its hosts file and resolv.conf. */
 export class SandboxSettings {
-  readonly #parts: SandboxSettingsParts
+  readonly #deps: SandboxSettingsDeps
 
-  constructor(parts: SandboxSettingsParts) {
-    this.#parts = parts
+  constructor(deps: SandboxSettingsDeps) {
+    this.#deps = deps
   }
 
   /** Settings for a container with its own network namespace. */
@@ -51,9 +51,9 @@ export class SandboxSettings {
         hostGateways: this.#hostGateways(),
         linked: this.#linked(container),
       }),
-      resolvConf: resolvConf(container, this.#parts.hostResolver(), {
-        isEmbedded: this.#parts.resolvers.isNeeded(record),
-        hasNames: this.#parts.resolvers.hasNames(record),
+      resolvConf: resolvConf(container, this.#deps.hostResolver(), {
+        isEmbedded: this.#deps.resolvers.isNeeded(record),
+        hasNames: this.#deps.resolvers.hasNames(record),
         hasIpv6: hasIpv6(record),
       }),
     }
@@ -61,13 +61,13 @@ export class SandboxSettings {
 
   /** Settings for a container in the host's network namespace. */
   ofHost(container: NetworkedContainer): ContainerSandbox {
-    const host = this.#parts.hostResolver()
+    const host = this.#deps.hostResolver()
     const hasOwn = container.dns.length + container.dnsSearch.length + container.dnsOptions.length > 0
     const extra = container.extraHosts.flatMap(each => extraHostLines(each, this.#hostGateways()))
     return {
       endpoints: { host: this.#bareEndpoint('host') },
       ports: {},
-      hosts: this.#parts.hostHosts() + extra.map(line => `${line}\n`).join(''),
+      hosts: this.#deps.hostHosts() + extra.map(line => `${line}\n`).join(''),
       resolvConf: resolvConf(hasOwn ? container : { ...container, dns: host.nameservers }, host, {
         isEmbedded: false,
         hasNames: false,
@@ -83,7 +83,7 @@ export class SandboxSettings {
    */
   ofShared({ mode }: NetworkedContainer): ContainerSandbox {
     const ref = mode.slice('container:'.length)
-    const target = this.#parts.sandboxes
+    const target = this.#deps.sandboxes
       .all()
       .find(({ container: { id, name } }) => id === ref || name === ref || (ref.length >= 12 && id.startsWith(ref)))
     if (target === undefined)
@@ -93,7 +93,7 @@ export class SandboxSettings {
 
   /** Other containers cannot reach an address on the ingress network, so it counts only if there is no other. */
   #withoutIngress(endpoints: readonly EndpointRecord[]): readonly EndpointRecord[] {
-    const others = endpoints.filter(({ networkId }) => this.#parts.overlays.get(networkId)?.table.ingress !== true)
+    const others = endpoints.filter(({ networkId }) => this.#deps.overlays.get(networkId)?.table.ingress !== true)
     return others.length > 0 ? others : endpoints
   }
 
@@ -104,7 +104,7 @@ export class SandboxSettings {
       Aliases: null,
       MacAddress: '',
       DriverOpts: null,
-      NetworkID: this.#parts.registry.byName(name)?.id ?? '',
+      NetworkID: this.#deps.registry.byName(name)?.id ?? '',
       EndpointID: '',
       Gateway: '',
       IPAddress: '',
@@ -114,15 +114,15 @@ export class SandboxSettings {
 
   /** Addresses for "host-gateway": the daemon's `--host-gateway-ip`, or the default bridge's. */
   #hostGateways(): readonly string[] {
-    if (this.#parts.hostGateways.length > 0) return this.#parts.hostGateways
-    const bridge = this.#parts.registry.byName('bridge')?.bridge
+    if (this.#deps.hostGateways.length > 0) return this.#deps.hostGateways
+    const bridge = this.#deps.registry.byName('bridge')?.bridge
     const own = [bridge?.gateway ?? '', bridge?.ipv6?.gateway ?? ''].filter(ip => ip !== '')
     return own.length > 0 ? own : ['127.0.0.1']
   }
 
   /** Links on the default bridge are lines of the hosts file, because that network has no resolver. */
   #linked(container: NetworkedContainer): readonly { readonly address: string; readonly names: readonly string[] }[] {
-    return linksOf(container, this.#parts.sandboxes.all()).map(({ alias, target, endpoint }) => ({
+    return linksOf(container, this.#deps.sandboxes.all()).map(({ alias, target, endpoint }) => ({
       address: endpoint.address,
       names: [alias, target.id.slice(0, 12), target.name],
     }))

@@ -18,7 +18,7 @@ import { createRootCa, crossSign, haveSameKey, readRootCa, type RootCaKeyPair } 
 import type { StoreView } from '../store/object-store.ts'
 
 /** Dependencies of planRoot. */
-export interface RootPlanParts {
+export interface RootPlanDeps {
   readonly clock: Clock
   readonly random: Random
   /** HTTPS client for external authorities. */
@@ -41,7 +41,7 @@ export interface RootPlan {
 export async function planRoot(
   view: StoreView,
   request: UpdateObjectRequest,
-  parts: RootPlanParts,
+  deps: RootPlanDeps,
 ): Promise<RootPlan | undefined> {
   const cluster = view.cluster()
   const { version } = request
@@ -55,10 +55,10 @@ export async function planRoot(
   )
   const externalOf = (rootPem: string): ExternalAuthority | undefined =>
     externalAuthorityOf(externalCas, rootPem, clusterRootPem)
-  const wanted = wantedRoot(cluster, request.signingCa, spec?.caForceRotate, parts)
+  const wanted = wantedRoot(cluster, request.signingCa, spec?.caForceRotate, deps)
   const rootCa =
-    wanted === undefined ? cluster.rootCa : await withRoot(cluster.rootCa, wanted, { view, externalOf, ...parts })
-  await checkSigner(rootCa, cluster, { externalOf, post: parts.post })
+    wanted === undefined ? cluster.rootCa : await withRoot(cluster.rootCa, wanted, { view, externalOf, ...deps })
+  await checkSigner(rootCa, cluster, { externalOf, post: deps.post })
   return { version, rootCa, externalCas }
 }
 
@@ -67,7 +67,7 @@ function wantedRoot(
   cluster: Cluster,
   given: SigningCa | undefined,
   caForceRotate: number | undefined,
-  { clock, random }: RootPlanParts,
+  { clock, random }: RootPlanDeps,
 ): RootCaKeyPair | undefined {
   const nowMs = clock.nowMs()
   if (given !== undefined && given.certPem !== '') return readRootCa(given, nowMs)
@@ -79,7 +79,7 @@ function wantedRoot(
 async function withRoot(
   rootCa: RootCa,
   wanted: RootCaKeyPair,
-  parts: RootPlanParts & {
+  deps: RootPlanDeps & {
     readonly view: StoreView
     readonly externalOf: (rootPem: string) => ExternalAuthority | undefined
   },
@@ -92,8 +92,8 @@ async function withRoot(
     return { ...present, rotation: { ...rotation, keyPem } }
   if (haveSameKey(wanted.certPem, text(present.certPem)))
     throw refused('the new certificate has the key of the present one; a rotation needs a new key')
-  refuseOldNodes(parts.view)
-  return { ...present, rotation: await newRotation(present, wanted, parts) }
+  refuseOldNodes(deps.view)
+  return { ...present, rotation: await newRotation(present, wanted, deps) }
 }
 
 /**

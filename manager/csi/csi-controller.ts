@@ -39,7 +39,7 @@ export interface CsiAccess {
   readonly confirmRead: (signal: Cancellation) => Promise<void>
 }
 
-export interface CsiControllerParts {
+export interface CsiControllerDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly random: Random
@@ -50,7 +50,7 @@ export interface CsiControllerParts {
 
 /** Calls this host's controller plugins while this manager leads: one call at a time for each volume, as CSI asks. */
 export class CsiController implements AsyncDisposable {
-  readonly #parts: CsiControllerParts
+  readonly #deps: CsiControllerDeps
   readonly #tasks: TaskGroup
   readonly #calls = new Limiter(CALLS_AT_ONCE_MAX)
   /** Wakes the worker of each volume that has due steps, by volume id. */
@@ -63,20 +63,18 @@ export class CsiController implements AsyncDisposable {
   readonly #heldUntilMs = new Map<string, number>()
   #plugins = ''
 
-  constructor(parts: CsiControllerParts) {
-    this.#parts = parts
-    this.#tasks = new TaskGroup(parts.logger)
+  constructor(deps: CsiControllerDeps) {
+    this.#deps = deps
+    this.#tasks = new TaskGroup(deps.logger)
   }
 
   start(): void {
-    const { store, clock } = this.#parts
+    const { store, clock } = this.#deps
     for (const { id, publications } of store.view().list('clustervolume'))
       for (const publication of publications)
         for (const kind of stepsAtRisk(publication))
           this.#heldUntilMs.set(`${kind} ${id} ${publication.csiNodeId}`, clock.monotonicMs() + CSI_TIMEOUT_MS)
-    this.#tasks.run('watch cluster volumes', signal =>
-      followStore(this.#parts, commit => this.#observe(commit), signal),
-    )
+    this.#tasks.run('watch cluster volumes', signal => followStore(this.#deps, commit => this.#observe(commit), signal))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -84,7 +82,7 @@ export class CsiController implements AsyncDisposable {
   }
 
   #observe({ view, changes }: StoreCommit): void {
-    const plugins = JSON.stringify(view.get('node', this.#parts.nodeId)?.description?.csi?.controllers ?? [])
+    const plugins = JSON.stringify(view.get('node', this.#deps.nodeId)?.description?.csi?.controllers ?? [])
     if (plugins !== this.#plugins) this.#refusals.clear()
     this.#plugins = plugins
     const volumes =
@@ -96,7 +94,7 @@ export class CsiController implements AsyncDisposable {
       working?.wake()
       if (working !== undefined || dueSteps(volume).length === 0) continue
       if (changes === 'all') this.#unanswered.add(volume.id)
-      const wakeup = new Wakeup(this.#parts.clock)
+      const wakeup = new Wakeup(this.#deps.clock)
       this.#workers.set(volume.id, wakeup)
       this.#tasks.run('call a CSI controller', signal => this.#work(volume.id, wakeup, signal))
     }
@@ -104,7 +102,7 @@ export class CsiController implements AsyncDisposable {
 
   /** Each step has a backoff of its own, so that a node that fails does not delay the others. */
   async #work(id: string, wakeup: Wakeup, signal: AbortSignal): Promise<void> {
-    const { store, clock, random, logger } = this.#parts
+    const { store, clock, random, logger } = this.#deps
     const retries = new Map<string, { readonly backoff: Backoff; readonly atMs: number }>()
     const dueMs = (step: ControllerStep): number => retries.get(keyOfStep(step))?.atMs ?? 0
     while (!signal.aborted) {
@@ -131,13 +129,13 @@ export class CsiController implements AsyncDisposable {
   }
 
   #stepsOf(id: string): readonly ControllerStep[] {
-    const volume = this.#parts.store.view().get('clustervolume', id)
+    const volume = this.#deps.store.view().get('clustervolume', id)
     return volume === undefined ? [] : dueSteps(volume)
   }
 
   /** @returns undefined if the step is no longer due */
   async #attempt(id: string, step: ControllerStep, signal: AbortSignal): Promise<StepResult | undefined> {
-    const { store, csi, logger } = this.#parts
+    const { store, csi, logger } = this.#deps
     // A deposed leader must not detach a volume that its successor has attached again.
     await csi.confirmRead(signal)
     const volume = store.view().get('clustervolume', id)
@@ -176,12 +174,12 @@ export class CsiController implements AsyncDisposable {
   }
 
   #isHeld(key: string): boolean {
-    return this.#parts.clock.monotonicMs() < (this.#heldUntilMs.get(key) ?? 0)
+    return this.#deps.clock.monotonicMs() < (this.#heldUntilMs.get(key) ?? 0)
   }
 
   /** Records the attempt before CreateVolume is sent, so that a new leader knows that the volume may exist. */
   async #noteCreation(id: string, signal: AbortSignal): Promise<void> {
-    const { store } = this.#parts
+    const { store } = this.#deps
     this.#unanswered.add(id)
     const failure = store.view().get('clustervolume', id)?.failure
     if (failure?.isUncertain === false)
@@ -193,7 +191,7 @@ export class CsiController implements AsyncDisposable {
 
   /** @returns the plugin, or why there is none */
   #pluginOf(volume: ClusterVolume, signal: AbortSignal): ControllerPlugin | string {
-    const { store, csi, nodeId } = this.#parts
+    const { store, csi, nodeId } = this.#deps
     const view = store.view()
     const driver = volume.spec?.driver?.name ?? ''
     const plugin = findPlugin(view.get('node', nodeId)?.description?.csi?.controllers, driver)

@@ -9,7 +9,7 @@ import { assignmentsOf, storeReport } from './node-assignments.ts'
 /** Longest wait of a poll; well below the timeouts of the node and of a forwarding manager. */
 const POLL_WAIT_MS = 5_000
 
-interface Parts {
+interface Deps {
   readonly store: ObjectStore
   readonly clock: Clock
 }
@@ -18,23 +18,23 @@ interface Parts {
  * Serves the nodes' calls about their cluster volumes. A poll is a confirmed read (rpc-policy.ts), so no answer is
  * older than the node's previous one, also after a change of leader.
  */
-export function registerClusterVolumes(server: Pick<RpcServer, 'handle'>, parts: Parts): void {
+export function registerClusterVolumes(server: Pick<RpcServer, 'handle'>, deps: Deps): void {
   server.handle(
     NODE_CLUSTER_VOLUMES_RPC.poll,
-    unaryHandler(({ known }, context) => poll(parts, callerOf(context), known, context.signal)),
+    unaryHandler(({ known }, context) => poll(deps, callerOf(context), known, context.signal)),
   )
   server.handle(
     NODE_CLUSTER_VOLUMES_RPC.report,
     unaryHandler(async (report, context) => {
       const nodeId = callerOf(context)
-      await parts.store.update(tx => storeReport(tx, nodeId, report), context.signal)
+      await deps.store.update(tx => storeReport(tx, nodeId, report), context.signal)
       return {}
     }),
   )
 }
 
 async function poll(
-  { store, clock }: Parts,
+  { store, clock }: Deps,
   nodeId: string,
   known: string,
   signal: AbortSignal,

@@ -12,7 +12,7 @@ import type { PluginSecrets } from './plugin-secrets.ts'
 import { SendPacer } from './send-pacer.ts'
 import type { StoreRounds } from './store-rounds.ts'
 
-export interface AssignmentStreamParts {
+export interface AssignmentStreamDeps {
   readonly clock: Clock
   readonly view: () => StoreView
   readonly sessionCount: () => number
@@ -28,29 +28,29 @@ export interface AssignmentStreamParts {
 
 /** Sends a node the assignments that it lacks, then the changes each time that the session is woken. */
 export async function* streamAssignments(
-  parts: AssignmentStreamParts,
+  deps: AssignmentStreamDeps,
   session: NodeSession,
   request: AssignmentsRequest,
   caller: AbortSignal,
 ): AsyncIterable<AssignmentsMessage> {
   const { changed, signal } = session.open('assignments', caller)
-  const pacer = new SendPacer(parts.clock, parts.sessionCount)
+  const pacer = new SendPacer(deps.clock, deps.sessionCount)
   session.takesNetworkChanges = request.takesNetworkChanges === true
-  if (parts.completeRounds.isNeeded)
-    await parts.completeRounds.wait(() => {
+  if (deps.completeRounds.isNeeded)
+    await deps.completeRounds.wait(() => {
       signal.throwIfAborted()
-      return 1 + parts.view().tasksOfNode(session.nodeId).length
+      return 1 + deps.view().tasksOfNode(session.nodeId).length
     })
   signal.throwIfAborted()
   changed.takeAll()
   let sent = new Map<string, Assignment>()
   let taskIds = new Set([EVERYTHING])
   for (let sequence = 0; ;) {
-    let changes = taskIds.has(EVERYTHING) ? undefined : changesOfTasks(parts.view(), session.nodeId, sent, taskIds)
+    let changes = taskIds.has(EVERYTHING) ? undefined : changesOfTasks(deps.view(), session.nodeId, sent, taskIds)
     if (changes === undefined) {
-      const set = assignmentsOf(parts, session, sent)
+      const set = assignmentsOf(deps, session, sent)
       changes = diffAssignments(sent, set)
-      if (session.takesNetworkChanges) changes = parts.incrementalTables.reduce(changes, sent)
+      if (session.takesNetworkChanges) changes = deps.incrementalTables.reduce(changes, sent)
       session.sent = sent = set
     } else applyChanges(sent, changes)
     if (sequence === 0)
@@ -59,8 +59,8 @@ export async function* streamAssignments(
       yield { type: 'incremental', appliesTo: String(sequence), resultsIn: String(++sequence), changes }
     await changed.ready(signal)
     await pacer.wait(signal)
-    if (parts.rounds.isNeeded && !changed.has(EVERYTHING)) {
-      await session.gatherTasks(parts.rounds.wait(() => 1))
+    if (deps.rounds.isNeeded && !changed.has(EVERYTHING)) {
+      await session.gatherTasks(deps.rounds.wait(() => 1))
       signal.throwIfAborted()
     }
     taskIds = changed.takeAll()
@@ -68,7 +68,7 @@ export async function* streamAssignments(
 }
 
 function assignmentsOf(
-  { view: present, tables, secrets, httpSecrets }: AssignmentStreamParts,
+  { view: present, tables, secrets, httpSecrets }: AssignmentStreamDeps,
   session: NodeSession,
   sent: AssignmentSet,
 ): Map<string, Assignment> {

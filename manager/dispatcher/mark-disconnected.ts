@@ -7,24 +7,24 @@ const DISCONNECTED_MESSAGE = 'node is currently trying to find new manager'
 /** Limits how long the write delays the next leader: without a quorum it would not end. */
 const WRITE_TIMEOUT_MS = 1_000
 
-export interface MarkDisconnectedParts {
+export interface MarkDisconnectedDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
 }
 
 /** Moves ready nodes to `disconnected` before the leadership is transferred (D-960). */
-export async function markDisconnected(parts: MarkDisconnectedParts, nodeIds: Iterable<string>): Promise<void> {
-  await changeState(parts, nodeIds, { from: 'ready', to: 'disconnected', message: DISCONNECTED_MESSAGE })
+export async function markDisconnected(deps: MarkDisconnectedDeps, nodeIds: Iterable<string>): Promise<void> {
+  await changeState(deps, nodeIds, { from: 'ready', to: 'disconnected', message: DISCONNECTED_MESSAGE })
 }
 
 /** Undoes markDisconnected() after a failed transfer. */
-export async function markReconnected(parts: MarkDisconnectedParts, nodeIds: Iterable<string>): Promise<void> {
-  await changeState(parts, nodeIds, { from: 'disconnected', to: 'ready', message: '' })
+export async function markReconnected(deps: MarkDisconnectedDeps, nodeIds: Iterable<string>): Promise<void> {
+  await changeState(deps, nodeIds, { from: 'disconnected', to: 'ready', message: '' })
 }
 
 async function changeState(
-  { store, clock, logger }: MarkDisconnectedParts,
+  { store, clock, logger }: MarkDisconnectedDeps,
   nodeIds: Iterable<string>,
   {
     from,

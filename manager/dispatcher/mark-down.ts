@@ -3,7 +3,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
 
-export interface MarkDownParts {
+export interface MarkDownDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
@@ -12,7 +12,7 @@ export interface MarkDownParts {
 
 /** Moves a node to `down`, unless it has registered again before the write gets its turn. */
 export async function markDown(
-  { store, clock, logger, hasSession }: MarkDownParts,
+  { store, clock, logger, hasSession }: MarkDownDeps,
   nodeId: string,
   message: string,
   signal: AbortSignal,

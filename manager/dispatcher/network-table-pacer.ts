@@ -19,7 +19,7 @@ const MANY_NODES = 8
 /** The spacing as a multiple of that time, so that tables take a quarter of a node's time at most. */
 const APPLY_SPACING = 4
 
-export interface NetworkTablePacerParts {
+export interface NetworkTablePacerDeps {
   readonly clock: Clock
   readonly tables: Pick<NetworkTableCache, 'refresh' | 'endpointCount' | 'sharedTable'>
   readonly sessions: () => Iterable<Pick<NodeSession, 'nodeId' | 'networks' | 'takesNetworkChanges' | 'wake'>>
@@ -44,7 +44,7 @@ interface Round {
  * changes share one table (D-958).
  */
 export class NetworkTablePacer implements Disposable {
-  readonly #parts: NetworkTablePacerParts
+  readonly #deps: NetworkTablePacerDeps
   /** Networks whose tables may have changed since they were sent. */
   readonly #pending = new Set<string>()
   #dueAtMs = 0
@@ -55,8 +55,8 @@ export class NetworkTablePacer implements Disposable {
   #tookMs: readonly [number, number] = [0, 0]
   #timer: Timer | undefined
 
-  constructor(parts: NetworkTablePacerParts) {
-    this.#parts = parts
+  constructor(deps: NetworkTablePacerDeps) {
+    this.#deps = deps
   }
 
   /**
@@ -75,7 +75,7 @@ export class NetworkTablePacer implements Disposable {
 
   /** The node has confirmed tables. The median node sets the pace, so that a silent one delays nothing. */
   confirmed(nodeId: string): void {
-    const { clock, hasApplied } = this.#parts
+    const { clock, hasApplied } = this.#deps
     const round = this.#round
     const isDone = round?.open.get(nodeId)?.every(id => hasApplied(nodeId, id, round.revisions.get(id) ?? 0))
     if (round === undefined || isDone !== true) return
@@ -97,7 +97,7 @@ export class NetworkTablePacer implements Disposable {
 
   #sendWhenDue(): void {
     if (this.#pending.size === 0 || this.#timer !== undefined) return
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const nowMs = clock.monotonicMs()
     const dueAtMs = this.#round === undefined ? this.#dueAtMs : this.#sentAtMs + SPACING_MAX_MS + this.lagMs
     if (nowMs >= dueAtMs) return this.#send(nowMs)
@@ -110,13 +110,13 @@ export class NetworkTablePacer implements Disposable {
   /** Whether the round can still end: false once most of its nodes have lost their session or left the network. */
   #canEnd({ open, openMax }: Round): boolean {
     let gone = open.size
-    for (const { nodeId, networks } of this.#parts.sessions())
+    for (const { nodeId, networks } of this.#deps.sessions())
       if (open.get(nodeId)?.every(id => networks.has(id)) === true) gone--
     return gone <= openMax
   }
 
   #send(nowMs: number): void {
-    const { tables, sessions, hasApplied, onSent } = this.#parts
+    const { tables, sessions, hasApplied, onSent } = this.#deps
     const refreshed = new Set(tables.refresh(this.#pending))
     const revisions = new Map<string, number>()
     const open = new Map<string, readonly string[]>()

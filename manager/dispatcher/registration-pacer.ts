@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { StoreRounds, type StoreRoundsParts } from './store-rounds.ts'
+import { StoreRounds, type StoreRoundsDeps } from './store-rounds.ts'
 
 const NODES_PER_ROUND_MAX = 200
 /** Well below an agent's timeout, or the queue would admit only nodes that are about to give up. */
@@ -14,9 +14,9 @@ export class RegistrationPacer {
   readonly #clock: Clock
   readonly #rounds: StoreRounds
 
-  constructor(parts: StoreRoundsParts) {
-    this.#clock = parts.clock
-    this.#rounds = new StoreRounds(parts, NODES_PER_ROUND_MAX)
+  constructor(deps: StoreRoundsDeps) {
+    this.#clock = deps.clock
+    this.#rounds = new StoreRounds(deps, NODES_PER_ROUND_MAX)
   }
 
   get isNeeded(): boolean {

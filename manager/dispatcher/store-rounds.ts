@@ -4,7 +4,7 @@ import type { ObjectStore } from '../store/object-store.ts'
 /** Clusters with up to this many nodes need no pacing. */
 const UNPACED_NODES_MAX = 500
 
-export interface StoreRoundsParts {
+export interface StoreRoundsDeps {
   readonly clock: Clock
   readonly store: ObjectStore
 }
@@ -14,19 +14,19 @@ export interface StoreRoundsParts {
  * as a write on a busy one. So no rate has to be chosen for the machine.
  */
 export class StoreRounds {
-  readonly #parts: StoreRoundsParts
+  readonly #deps: StoreRoundsDeps
   readonly #costMax: number
   #last: Promise<unknown> = Promise.resolve()
   #cost = 0
 
   /** @param costMax the total cost at which a round ends */
-  constructor(parts: StoreRoundsParts, costMax: number) {
-    this.#parts = parts
+  constructor(deps: StoreRoundsDeps, costMax: number) {
+    this.#deps = deps
     this.#costMax = costMax
   }
 
   get isNeeded(): boolean {
-    return this.#parts.store.view().list('node').length > UNPACED_NODES_MAX
+    return this.#deps.store.view().list('node').length > UNPACED_NODES_MAX
   }
 
   /** Resolves in the order of the calls. @param admit returns the cost of the work, or throws to refuse it */
@@ -34,8 +34,8 @@ export class StoreRounds {
     const turn = this.#last.then(async () => {
       if (this.#cost >= this.#costMax) {
         this.#cost = 0
-        await this.#parts.clock.sleep(0)
-        await this.#parts.store.update(() => {})
+        await this.#deps.clock.sleep(0)
+        await this.#deps.store.update(() => {})
       }
       this.#cost += admit()
     })

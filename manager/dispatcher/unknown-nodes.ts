@@ -9,7 +9,7 @@ import type { Overload } from './overload.ts'
 const GRACE_PERIODS_UNKNOWN = 6
 const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change in cluster'
 
-export interface UnknownNodesParts {
+export interface UnknownNodesDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly overload: Overload
@@ -19,11 +19,11 @@ export interface UnknownNodesParts {
 
 /** Nodes that registered with the previous leader and have yet to register with this one. */
 export class UnknownNodes implements Disposable {
-  readonly #parts: UnknownNodesParts
+  readonly #deps: UnknownNodesDeps
   readonly #timers = new Map<string, Timer>()
 
-  constructor(parts: UnknownNodesParts) {
-    this.#parts = parts
+  constructor(deps: UnknownNodesDeps) {
+    this.#deps = deps
   }
 
   /**
@@ -31,7 +31,7 @@ export class UnknownNodes implements Disposable {
    * leader marked as `disconnected` keep that state.
    */
   async start(): Promise<void> {
-    const { store, clock, hasSession } = this.#parts
+    const { store, clock, hasSession } = this.#deps
     const nowMs = clock.nowMs()
     const nodeIds = await store.update(tx => {
       const nodes = tx.list('node').filter(node => node.status?.state !== 'down')
@@ -65,7 +65,7 @@ export class UnknownNodes implements Disposable {
   }
 
   #startTimer(nodeId: string): void {
-    const { store, clock, overload, declareDown } = this.#parts
+    const { store, clock, overload, declareDown } = this.#deps
     const view = store.view()
     const delayMs = Math.max(
       GRACE_PERIODS_UNKNOWN * heartbeatPeriodMsOf(view.cluster()),

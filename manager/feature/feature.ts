@@ -63,7 +63,7 @@ export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends 
    */
   rpcs?(parts: ManagerParts, work: () => Work): readonly Rpc[]
   /** Called whenever this manager begins to lead. */
-  lead?(parts: FeatureParts): Work
+  lead?(deps: FeatureParts): Work
   /** Called once on each manager. The service runs as long as the manager does, whether or not it leads. */
   attend?(parts: ManagerParts): LeaderService
 }

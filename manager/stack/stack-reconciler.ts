@@ -34,7 +34,7 @@ const WAIT_POLL_MS = 1_000
 
 const NOTHING: Decision = { writes: [] }
 
-interface Parts {
+interface Deps {
   readonly store: Pick<ObjectStore, 'rehearse'>
   readonly createId: () => string
 }
@@ -45,10 +45,10 @@ interface Parts {
  */
 export class StackReconciler implements Reconciler {
   readonly name = 'stacks'
-  readonly #parts: Parts
+  readonly #deps: Deps
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: Deps) {
+    this.#deps = deps
   }
 
   decide(view: StoreView, name: string, nowMs: number): Decision {
@@ -117,9 +117,9 @@ export class StackReconciler implements Reconciler {
     const deployer = deployerStacks.length === 0 ? undefined : { stacks: deployerStacks }
     const request = make('ChangeStackRequest', { name: stack.id, client: failed.client, afterFailure: true, deployer })
     const change = (tx: StoreTx): void =>
-      void (removes ? removeStack(tx, stack.id) : changeStack(tx, request, this.#parts.createId, nowMs))
+      void (removes ? removeStack(tx, stack.id) : changeStack(tx, request, this.#deps.createId, nowMs))
     const rehearsal = orReason(() =>
-      this.#parts.store.rehearse(tx => {
+      this.#deps.store.rehearse(tx => {
         change(tx)
         return { awaited: awaitedWork(view, tx, stack.id) }
       }),

@@ -16,7 +16,7 @@ const ANSWER_TIMEOUT_MS = 5_000
 const SUMMON_AGAIN_MS = 2_000
 const DOWN_CHECK_MS = 500
 
-export interface TaskAccessRelayParts {
+export interface TaskAccessRelayDeps {
   readonly clock: Clock
   readonly random: Random
   /** Asks the leader to find the node and to summon it here. */
@@ -43,11 +43,11 @@ interface Relay {
  * both directions, so only the transport buffers data.
  */
 export class TaskAccessRelay {
-  readonly #parts: TaskAccessRelayParts
+  readonly #deps: TaskAccessRelayDeps
   readonly #relays = new Map<string, Relay>()
 
-  constructor(parts: TaskAccessRelayParts) {
-    this.#parts = parts
+  constructor(deps: TaskAccessRelayDeps) {
+    this.#deps = deps
   }
 
   /**
@@ -64,7 +64,7 @@ export class TaskAccessRelay {
         `${RELAYS_MAX} connections to containers on other nodes are open; close some of them`,
       )
     const { first, rest } = await splitFirst(requests)
-    const relayId = createId(this.#parts.random)
+    const relayId = createId(this.#deps.random)
     const over = createLatch()
     let answer = (_: Answerer): void => {}
     const answered = new Promise<Answerer>(resolve => {
@@ -73,11 +73,11 @@ export class TaskAccessRelay {
     const relay: Relay = { asked: rest, answer, over: over.opened, isAnswered: false }
     this.#relays.set(relayId, relay)
     const summon = async (): Promise<SummonResponse> =>
-      (await splitFirst(this.#parts.summon(streamOf({ target: first.target, relayId }), context))).first
+      (await splitFirst(this.#deps.summon(streamOf({ target: first.target, relayId }), context))).first
     let again: Timer | undefined
     try {
       const found = await summon()
-      again = this.#parts.clock.after(SUMMON_AGAIN_MS, () => {
+      again = this.#deps.clock.after(SUMMON_AGAIN_MS, () => {
         // If this fails too, the wait for the answer times out.
         if (!relay.isAnswered) summon().catch(() => undefined)
       })
@@ -113,7 +113,7 @@ export class TaskAccessRelay {
     signal: AbortSignal,
   ): Promise<Answerer> {
     const timeout = new AbortController()
-    const timer = this.#parts.clock.after(ANSWER_TIMEOUT_MS, () =>
+    const timer = this.#deps.clock.after(ANSWER_TIMEOUT_MS, () =>
       timeout.abort(
         unreachableError(
           hostname,
@@ -135,7 +135,7 @@ export class TaskAccessRelay {
     { hostname }: SummonResponse,
     { signal }: RpcContext,
   ): AsyncIterable<RelayPart> {
-    const { clock, isDown } = this.#parts
+    const { clock, isDown } = this.#deps
     const down = new AbortController()
     const check = (): void => {
       if (isDown?.(nodeId) === true) down.abort()

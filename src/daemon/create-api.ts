@@ -33,14 +33,14 @@ import { VERSION } from './version.ts'
 const SCRAPE_MS = 5_000
 
 /** What the API needs besides the host and its membership. */
-export interface ApiParts {
+export interface ApiDeps {
   readonly system: SystemBackend
   /** Where invited people reach the dashboard; undefined if this daemon serves none. */
   readonly dashboardOrigin: () => string | undefined
 }
 
 /** The API server with all backends and features. It does not listen yet. */
-export function createApi(host: Host, member: Member, parts: ApiParts): HttpServer {
+export function createApi(host: Host, member: Member, deps: ApiDeps): HttpServer {
   const { engine, metrics, sampler, clock, random, logger } = host
   const { swarm } = member
   const config = host.live.current
@@ -69,7 +69,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     manager: () => swarm.ownManager?.client,
     untilManagerAnswers: () => swarm.untilManagerAnswers(),
   })
-  const { routes, describeImage } = createFeatures(API_FEATURES, { ...host, ...member, ...parts, control, taskAccess })
+  const { routes, describeImage } = createFeatures(API_FEATURES, { ...host, ...member, ...deps, control, taskAccess })
   return createApiServer({
     logger,
     clock,
@@ -80,7 +80,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     requestHeaders: signal => staleness.headers(signal),
     routes,
     backends: {
-      system: parts.system,
+      system: deps.system,
       ...engineBackends(host),
       ...clusterBackends(host, member, { control: withLocalLogs(control, engine.containers), taskAccess }),
       describeClusterImage: describeImage,

@@ -29,7 +29,7 @@ import { protectFromOomKiller } from './oom-score.ts'
 
 export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
 
-export interface EngineParts {
+export interface EngineDeps {
   readonly kernel: Kernel
   readonly networkKernel: NetworkKernel
   readonly clock: SystemClock
@@ -42,7 +42,7 @@ export interface EngineParts {
 export async function createEngine(
   live: LiveConfig,
   logger: Logger,
-  { kernel, networkKernel, clock, random, attachments, onHealthCheck, apiSocket }: EngineParts,
+  { kernel, networkKernel, clock, random, attachments, onHealthCheck, apiSocket }: EngineDeps,
 ): Promise<LocalEngine> {
   const config = live.current
   const defaultsOf = await createDefaults(config)

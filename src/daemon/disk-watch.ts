@@ -20,7 +20,7 @@ const SHARE = 0.02
 /** A full disk needs this many times the minimum to count as free again, so that the state does not flap. */
 const RECOVERY_FACTOR = 2
 
-export interface DiskWatchParts {
+export interface DiskWatchDeps {
   /** Folders that each new container writes to. */
   readonly folders: readonly string[]
   readonly clock: Clock
@@ -30,11 +30,11 @@ export interface DiskWatchParts {
 
 /** Notices that this host has no room for new containers. */
 export class DiskWatch {
-  readonly #parts: DiskWatchParts
+  readonly #deps: DiskWatchDeps
   #problem: string | undefined
 
-  constructor(parts: DiskWatchParts) {
-    this.#parts = parts
+  constructor(deps: DiskWatchDeps) {
+    this.#deps = deps
   }
 
   /** Why the disk is full; undefined while it has room. It has no numbers, because managers store each change of it. */
@@ -43,7 +43,7 @@ export class DiskWatch {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { folders, clock, logger } = this.#parts
+    const { folders, clock, logger } = this.#deps
     for (; ; await clock.sleep(POLL_MS, signal)) {
       const problem = (await Promise.all(folders.map(async folder => this.#problemOf(folder)))).find(Boolean)
       if (problem === this.#problem) continue
@@ -54,7 +54,7 @@ export class DiskWatch {
   }
 
   async #problemOf(folder: string): Promise<string | undefined> {
-    const { measure = statfs, logger } = this.#parts
+    const { measure = statfs, logger } = this.#deps
     const factor = this.#problem === undefined ? 1 : RECOVERY_FACTOR
     try {
       const { bsize, blocks, bavail, files, ffree } = await measure(folder)

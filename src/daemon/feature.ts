@@ -14,7 +14,7 @@ import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
 
 /** The dependencies that a daemon provides to its features. */
-export interface FeatureParts extends SharedServices {
+export interface FeatureDeps extends SharedServices {
   /** This host's cluster membership. Pass it to managerCaller() to make RPCs. */
   readonly swarm: SwarmNode
   /** Services, nodes and the other objects of Docker's API. */
@@ -43,11 +43,11 @@ export interface FeatureApi {
 }
 
 /** Creates a feature's backend, and returns its routes. Called once, before the API listens. */
-export type DaemonFeature = (parts: FeatureParts) => FeatureApi
+export type DaemonFeature = (deps: FeatureDeps) => FeatureApi
 
 /** Creates all features and combines their APIs into one. */
-export function createFeatures(features: readonly DaemonFeature[], parts: FeatureParts): Required<FeatureApi> {
-  const all = features.map(feature => feature(parts))
+export function createFeatures(features: readonly DaemonFeature[], deps: FeatureDeps): Required<FeatureApi> {
+  const all = features.map(feature => feature(deps))
   return {
     routes: all.flatMap(({ routes }) => routes),
     describeImage: async (name, signal, scope) => {

@@ -17,7 +17,7 @@ import { callCsi } from '../platform/rpc/call-csi.ts'
 /** How long a shutdown waits to release cluster volumes, which otherwise stay blocked until this node returns. */
 const RELEASE_WAIT_MS = 10_000
 
-export interface NodeCsiParts {
+export interface NodeCsiDeps {
   readonly engine: Pick<LocalEngine, 'plugins' | 'containers'>
   readonly kernel: Pick<Kernel, 'mounts'>
   readonly kv: KvStore
@@ -39,7 +39,7 @@ export interface NodeCsi extends AsyncDisposable {
 
 /** @param managerAddress returns the manager address of the agent's last session */
 export async function createNodeCsi(
-  { engine, kernel, kv, clock, random, logger }: NodeCsiParts,
+  { engine, kernel, kv, clock, random, logger }: NodeCsiDeps,
   dialer: RpcDialer,
   managerAddress: () => string,
 ): Promise<NodeCsi> {

@@ -9,9 +9,9 @@ import type { DaemonFeature } from './feature.ts'
  * and the response to that request gets a warning.
  */
 export function warningOfDowngrade(feature: DaemonFeature): DaemonFeature {
-  return parts => {
-    const api = feature(parts)
-    return { ...api, routes: api.routes.map(route => (mayStore(route) ? withWarning(route, parts.control) : route)) }
+  return deps => {
+    const api = feature(deps)
+    return { ...api, routes: api.routes.map(route => (mayStore(route) ? withWarning(route, deps.control) : route)) }
   }
 }
 

@@ -4,7 +4,7 @@ import { nameOfNode } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { formCluster, type FormOptions, type Joiner } from './form-cluster.ts'
 import { KnownMachines, type MachineOrigin } from './known-machines.ts'
-import { machineProblem, onAll, refuse, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, refuse, type MachineDeps } from './machine-parts.ts'
 import { Logins } from './ssh/logins.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget } from './ssh/ssh-target.ts'
@@ -63,28 +63,28 @@ interface InspectedMachine extends NewMachine, InspectedHost {
 export async function addMachines(
   machines: readonly NewMachine[],
   options: AddOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<string | undefined> {
-  const known = new KnownMachines(parts.environment)
-  await using logins = new Logins(parts)
-  using own = new Packages(options.packageFiles ?? [], parts)
+  const known = new KnownMachines(deps.environment)
+  await using logins = new Logins(deps)
+  using own = new Packages(options.packageFiles ?? [], deps)
   const { packages = own } = options
   const seen = await onAll(machines, async machine =>
-    withPrivateAddress(await examine(machine, options, parts), options, parts),
+    withPrivateAddress(await examine(machine, options, deps), options, deps),
   )
   refuse(nameProblems(seen))
   const cluster =
-    options.isAlone === true ? undefined : await findCluster(seen, options.clusterName, { ...parts, known, logins })
+    options.isAlone === true ? undefined : await findCluster(seen, options.clusterName, { ...deps, known, logins })
   refuse(seen.flatMap(each => nameConflicts(each, cluster, known)))
   const joiners = cluster === undefined ? [] : withAddresses(seen, cluster, options, known)
   const withoutShoal = seen.filter(({ facts }) => facts.shoalVersion === '')
   for (const { facts } of withoutShoal) await packages.check(facts.architecture, facts.family)
-  reportOtherVersions(seen, cluster, parts)
+  reportOtherVersions(seen, cluster, deps)
   if (options.isCheck === true) return undefined
 
   for (const { host, facts } of withoutShoal) await packages.provide({ host, facts, cluster: cluster?.name })
-  await onAll(seen, async each => install(each, packages, options, parts))
-  if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...parts, known, logins })
+  await onAll(seen, async each => install(each, packages, options, deps))
+  if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...deps, known, logins })
   else
     for (const each of seen) await known.save({ ...known.find(each.name), Name: each.name, ...originOf(each, known) })
   return cluster?.name
@@ -98,13 +98,13 @@ export async function checkCluster(
   names: readonly string[],
   role: Role | undefined,
   { isAlone, clusterName }: AddOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
   if (isAlone === true) return
-  await using logins = new Logins(parts)
+  await using logins = new Logins(deps)
   const { name, existing } = await findCluster([], clusterName, {
-    ...parts,
-    known: new KnownMachines(parts.environment),
+    ...deps,
+    known: new KnownMachines(deps.environment),
     logins,
   })
   if (existing === undefined && role === 'worker') throw machineProblem(NO_MANAGER)
@@ -116,42 +116,42 @@ export async function checkCluster(
   )
 }
 
-async function examine(machine: NewMachine, options: AddOptions, parts: MachineParts): Promise<InspectedMachine> {
+async function examine(machine: NewMachine, options: AddOptions, deps: MachineDeps): Promise<InspectedMachine> {
   const { host } = machine
   const facts = await readFacts(host)
   const seen = { ...machine, name: host.hostname, ssh: describeTarget(host.target), facts }
-  parts.report(seen.name, 'reach', `${seen.ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
+  deps.report(seen.name, 'reach', `${seen.ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
   refuse(fitProblems(seen, options.besideDocker === true))
-  parts.report(seen.name, 'fit', (await checkClock(host, options.isCheck !== true, parts)) || 'ok')
-  for (const note of facts.notes) parts.report(seen.name, 'fit', note)
+  deps.report(seen.name, 'fit', (await checkClock(host, options.isCheck !== true, deps)) || 'ok')
+  for (const note of facts.notes) deps.report(seen.name, 'fit', note)
   if (facts.shoalVersion === '') return { ...seen, membership: undefined }
-  if (options.isCheck !== true) await startDaemon(host, parts)
-  return { ...seen, membership: await settledMembership(host, parts) }
+  if (options.isCheck !== true) await startDaemon(host, deps)
+  return { ...seen, membership: await settledMembership(host, deps) }
 }
 
 async function withPrivateAddress(
   seen: InspectedMachine,
   { isAlone, privateSubnet }: AddOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<InspectedMachine> {
   const { host, origin, privateAddress, facts, membership } = seen
   const willJoin = origin !== undefined && membership === undefined && isAlone !== true
   if (!willJoin || privateAddress === undefined || facts.addresses.includes(privateAddress)) return seen
   if (privateSubnet !== undefined && !isInSubnet(privateAddress, privateSubnet)) return seen
-  return { ...seen, facts: await awaitPrivateAddress(host, privateAddress, parts) }
+  return { ...seen, facts: await awaitPrivateAddress(host, privateAddress, deps) }
 }
 
 /** Warns if new hosts, which get the CLI's version of Shoal, will differ from the cluster's leader. */
 function reportOtherVersions(
   seen: readonly InspectedMachine[],
   cluster: TargetCluster | undefined,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): void {
   const leader = cluster?.existing?.nodes.find(({ ManagerStatus }) => ManagerStatus?.Leader)
   const version = leader?.Description?.Engine?.EngineVersion?.replace(/\+.*/, '') ?? VERSION
   if (version === VERSION) return
   const text = `the leader has Shoal ${version}, and this command line ${VERSION}: see "shoal machine upgrade"`
-  for (const { name, facts } of seen) if (facts.shoalVersion === '') parts.report(name, 'fit', text)
+  for (const { name, facts } of seen) if (facts.shoalVersion === '') deps.report(name, 'fit', text)
 }
 
 /** Returns an error message if another node, machine or context already has this host's name. */
@@ -217,13 +217,13 @@ async function install(
   { host, name, facts }: InspectedMachine,
   packages: Packages,
   { daemonSettings = {} }: AddOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
-  const { clock, report } = parts
+  const { clock, report } = deps
   if (facts.shoalVersion === '') {
     const beganMs = clock.monotonicMs()
-    const { version } = await installPackage(host, facts, packages, parts)
-    await startDaemon(host, parts)
+    const { version } = await installPackage(host, facts, packages, deps)
+    await startDaemon(host, deps)
     report(name, 'install', `${version} in ${Math.round((clock.monotonicMs() - beganMs) / 1000)} s`)
   } else {
     const hint = facts.shoalVersion === VERSION ? '' : `; "shoal machine upgrade" installs ${VERSION}`

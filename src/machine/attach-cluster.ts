@@ -1,7 +1,7 @@
 import { checkClusterName, nameOfCluster, nameOfNode, originOfNode, readMembership } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, urlOf, type KnownMachine } from './known-machines.ts'
-import { machineProblem, refuse, type MachineParts } from './machine-parts.ts'
+import { machineProblem, refuse, type MachineDeps } from './machine-parts.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts } from './steps/host-facts.ts'
@@ -10,8 +10,8 @@ import { readFacts } from './steps/host-facts.ts'
  * Writes contexts for a manager's cluster and all its nodes, and forgets machines that have left it. Changes no host.
  * @returns the name of the cluster's context
  */
-export async function attachCluster(manager: SshHost, asked: string | undefined, parts: MachineParts): Promise<string> {
-  const known = new KnownMachines(parts.environment)
+export async function attachCluster(manager: SshHost, asked: string | undefined, deps: MachineDeps): Promise<string> {
+  const known = new KnownMachines(deps.environment)
   const { shoalVersion, hasDockerd } = await readFacts(manager)
   const membership = shoalVersion === '' ? {} : await readMembership(manager)
   if (membership.ControlAvailable !== true) {
@@ -44,7 +44,7 @@ export async function attachCluster(manager: SshHost, asked: string | undefined,
   for (const machine of machines) {
     await known.save(machine)
     if (machine.NodeID === self.ID) await known.saveCluster({ name: Cluster, id: swarm.ID ?? '', url: urlOf(machine) })
-    parts.report(machine.Name, 'attach', `${machine.Role ?? ''}, ${machine.SSH}`)
+    deps.report(machine.Name, 'attach', `${machine.Role ?? ''}, ${machine.SSH}`)
   }
   return Cluster
 }

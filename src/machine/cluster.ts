@@ -5,7 +5,7 @@ import { messageOf } from '../base/errors.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { urlOf, type KnownMachine, type KnownMachines, type MachineOrigin } from './known-machines.ts'
-import { machineProblem, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, waitFor, type MachineDeps } from './machine-parts.ts'
 import { resolveTarget } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
@@ -33,10 +33,10 @@ export function nameOfNode({ ID = '', Description }: Node): string {
 export async function changeNode(
   manager: ApiClient,
   id: string,
-  parts: MachineParts,
+  deps: MachineDeps,
   change: (spec: NodeSpec) => NodeSpec,
 ): Promise<void> {
-  await waitFor(`the update of node ${id}`, NODE_LIMIT_MS, parts, async () => {
+  await waitFor(`the update of node ${id}`, NODE_LIMIT_MS, deps, async () => {
     const { Spec, Version } = await manager.get(`/nodes/${id}`)
     const spec = change(Spec ?? {})
     if (!isDeepStrictEqual(spec, Spec))
@@ -49,11 +49,11 @@ export async function labelNode(
   manager: ApiClient,
   id: string,
   { SSH, Driver, Options, Price, HasDockerd }: MachineOrigin,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
-  const login = describeTarget(await resolveTarget(parseSshTarget(SSH), parts))
+  const login = describeTarget(await resolveTarget(parseSshTarget(SSH), deps))
   const label = JSON.stringify({ SSH: login, Driver, Options, Price, HasDockerd })
-  await changeNode(manager, id, parts, spec => ({ ...spec, Labels: { ...spec.Labels, [ORIGIN_LABEL]: label } }))
+  await changeNode(manager, id, deps, spec => ({ ...spec, Labels: { ...spec.Labels, [ORIGIN_LABEL]: label } }))
 }
 
 /** Undefined for a node that joined by hand, or whose label was damaged. */
@@ -83,18 +83,18 @@ export function checkClusterName(name: string, id: string | undefined, known: Kn
 export async function openManager(
   cluster: string,
   machines: readonly KnownMachine[],
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<SshHost> {
   const reasons: string[] = []
   for (const { Name, SSH } of machines) {
     let host: SshHost | undefined
     try {
-      host = await SshHost.open(parseSshTarget(SSH), parts)
+      host = await SshHost.open(parseSshTarget(SSH), deps)
       await host.api().get('/swarm')
       return host
     } catch (error) {
       await host?.[Symbol.asyncDispose]()
-      parts.signal.throwIfAborted()
+      deps.signal.throwIfAborted()
       reasons.push(`  ${Name}: ${messageOf(error)}`)
     }
   }

@@ -3,7 +3,7 @@ import { Mutex } from '../base/async/mutex.ts'
 import type { NewMachine } from './add-machines.ts'
 import type { ProvidedMachine } from './drivers/driver.ts'
 import { KnownMachines } from './known-machines.ts'
-import { machineProblem, onAll, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, waitFor, type MachineDeps } from './machine-parts.ts'
 import type { Orders } from './order-machines.ts'
 import { HostKeyChangedError } from './ssh/login-error.ts'
 import type { Logins } from './ssh/logins.ts'
@@ -17,10 +17,10 @@ const BOOT_LIMIT_MS = 600_000
 export async function createMachines(
   { driverName: Driver, driver, quoted }: Orders,
   logins: Logins,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<readonly NewMachine[]> {
-  const { signal, report } = parts
-  const known = new KnownMachines(parts.environment)
+  const { signal, report } = deps
+  const known = new KnownMachines(deps.environment)
   const knownHosts = new Mutex()
   return onAll(quoted, async ([order, { price, system }]) => {
     const { name } = order
@@ -34,15 +34,15 @@ export async function createMachines(
     const origin = { Driver, Options, ...(price !== undefined && { Price: price }) }
     // Record the machine immediately, so that `rm` can delete the billed machine even if a later step fails.
     await known.save({ ...before, Name: name, SSH: describeTarget(target), ...origin })
-    if ((isNew || before === undefined) && (await knownHosts.run(async () => forgetHostKey(target, parts))))
+    if ((isNew || before === undefined) && (await knownHosts.run(async () => forgetHostKey(target, deps))))
       report(name, 'create', `removed the host key of an earlier machine at ${target.host} from known_hosts`)
     report(name, 'create', target.host)
-    return { origin, privateAddress: machine.privateAddress, host: await awaitBoot(target, logins, parts) }
+    return { origin, privateAddress: machine.privateAddress, host: await awaitBoot(target, logins, deps) }
   })
 }
 
 /** After a failure, a message that lists the machines that are billed but in no cluster. Empty if there are none. */
-export function describeBilled({ driverName, quoted }: Orders, { environment, signal }: MachineParts): string {
+export function describeBilled({ driverName, quoted }: Orders, { environment, signal }: MachineDeps): string {
   if (driverName === 'local') return ''
   const known = new KnownMachines(environment)
   const names = quoted.map(([{ name }]) => name)
@@ -66,8 +66,8 @@ export function targetOf({ address = '', sshUser }: ProvidedMachine): SshTarget 
 }
 
 /** Logs in once the machine has booted, and cloud-init has set its name. */
-export async function awaitBoot(target: SshTarget, logins: Logins, parts: MachineParts): Promise<SshHost> {
-  const outcome = await waitFor(`SSH on ${target.host}`, BOOT_LIMIT_MS, parts, async () => {
+export async function awaitBoot(target: SshTarget, logins: Logins, deps: MachineDeps): Promise<SshHost> {
+  const outcome = await waitFor(`SSH on ${target.host}`, BOOT_LIMIT_MS, deps, async () => {
     try {
       return await logins.open(target, { isNew: true, isBatch: true })
     } catch (error) {

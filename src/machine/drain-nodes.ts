@@ -3,10 +3,10 @@ import type { StickyVolumeJson } from '../api/engine/sticky-volume-json.ts'
 import type { Node } from '../api/engine/swarm-json.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { changeNode, nameOfNode } from './cluster.ts'
-import { machineProblem, onAll, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, type MachineDeps } from './machine-parts.ts'
 import { findStranded } from './stranded-services.ts'
 
-type DrainParts = MachineParts & { readonly isForced: boolean }
+type DrainDeps = MachineDeps & { readonly isForced: boolean }
 
 /**
  * Reports the services that a drain would stop, because no remaining node can run them.
@@ -16,7 +16,7 @@ export async function checkDrain(
   manager: ApiClient,
   nodes: readonly Node[],
   volumes: readonly StickyVolumeJson[],
-  parts: DrainParts,
+  deps: DrainDeps,
 ): Promise<void> {
   await onAll(nodes, async node => {
     const name = nameOfNode(node)
@@ -28,8 +28,8 @@ export async function checkDrain(
         if (service === undefined) return whyVolumeStays(volume) ?? []
         return `the volume ${volume.Name} cannot leave ${name}, because no other node can run its service ${service}`
       })
-    if (problems.length > 0 && !parts.isForced) refuseStrandedData(name, problems, parts)
-    if (stranded.length > 0) parts.report(name, 'outage', `no other node can run ${stranded.join(', ')}`)
+    if (problems.length > 0 && !deps.isForced) refuseStrandedData(name, problems, deps)
+    if (stranded.length > 0) deps.report(name, 'outage', `no other node can run ${stranded.join(', ')}`)
   })
 }
 
@@ -40,23 +40,23 @@ export function whyVolumeStays({ Name, Node, State, Stuck, Problem }: StickyVolu
 }
 
 /** @throws ShoalError `machine-problems`; a forced removal only reports the problems */
-export function refuseStrandedData(name: string, problems: readonly string[], parts: DrainParts): void {
+export function refuseStrandedData(name: string, problems: readonly string[], deps: DrainDeps): void {
   const remedy =
     'Let another node run each service ("shoal task why SERVICE" shows the constraints and resources in the way), or ' +
     `remove the service. With --force, ${name} is removed and that data stays behind`
-  if (!parts.isForced) throw machineProblem([...problems, remedy].join('\n'))
-  for (const problem of problems) parts.report(name, 'remove', `going on although ${problem}`)
+  if (!deps.isForced) throw machineProblem([...problems, remedy].join('\n'))
+  for (const problem of problems) deps.report(name, 'remove', `going on although ${problem}`)
 }
 
 /** Drains nodes, and remembers their previous specs so that the drain can be undone. */
 export class DrainedNodes {
   readonly #manager: ApiClient | undefined
-  readonly #parts: MachineParts
+  readonly #deps: MachineDeps
   readonly #before = new Set<Node>()
 
-  constructor(manager: ApiClient | undefined, parts: MachineParts) {
+  constructor(manager: ApiClient | undefined, deps: MachineDeps) {
     this.#manager = manager
-    this.#parts = parts
+    this.#deps = deps
   }
 
   async add(node: Node): Promise<void> {
@@ -78,7 +78,7 @@ export class DrainedNodes {
       const { Availability = 'active', Role = 'worker' } = node.Spec ?? {}
       const name = nameOfNode(node)
       try {
-        this.#parts.signal.throwIfAborted()
+        this.#deps.signal.throwIfAborted()
         await this.#change(node, { Availability, Role })
         return `${name} was not removed, and its availability is ${Availability} again.`
       } catch {
@@ -92,6 +92,6 @@ export class DrainedNodes {
   }
 
   async #change({ ID = '' }: Node, change: NonNullable<Node['Spec']>): Promise<void> {
-    if (this.#manager !== undefined) await changeNode(this.#manager, ID, this.#parts, spec => ({ ...spec, ...change }))
+    if (this.#manager !== undefined) await changeNode(this.#manager, ID, this.#deps, spec => ({ ...spec, ...change }))
   }
 }

@@ -6,7 +6,7 @@ import { urlOf, type MachineOrigin } from './known-machines.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 import { isPrivate } from './steps/cluster-address.ts'
-import type { FindClusterParts, TargetCluster } from './steps/find-cluster.ts'
+import type { FindClusterDeps, TargetCluster } from './steps/find-cluster.ts'
 import { assignRoles, initCluster, joinCluster, waitUntilReady, type Role } from './steps/join.ts'
 import { openPorts, SWARM_PORT, VXLAN_PORT, type ClusterPorts } from './steps/open-ports.ts'
 import type { Peer } from './steps/ports.ts'
@@ -37,14 +37,14 @@ export async function formCluster(
   joiners: readonly Joiner[],
   cluster: TargetCluster,
   options: FormOptions,
-  parts: FindClusterParts,
+  deps: FindClusterDeps,
 ): Promise<void> {
   const { name, existing } = cluster
   const fresh = joiners.filter(({ nodeId }) => nodeId === undefined)
   const ports = portsOfCluster(cluster, fresh, options)
   const peers = joiners.map(({ host, address, nodeId }): Peer => ({ host, address, isNew: nodeId === undefined }))
-  const members = fresh.length === 0 ? [] : await otherMembers(joiners, existing?.nodes ?? [], options, parts)
-  await openPorts([...peers, ...members], ports, options.openFirewall === true, parts)
+  const members = fresh.length === 0 ? [] : await otherMembers(joiners, existing?.nodes ?? [], options, deps)
+  await openPorts([...peers, ...members], ports, options.openFirewall === true, deps)
 
   const managers = existing?.nodes.filter(({ Spec }) => Spec?.Role === 'manager').length ?? 0
   const roles = assignRoles(
@@ -62,14 +62,14 @@ export async function formCluster(
     const role = roles[fresh.indexOf(joiner)]
     if (role !== undefined && joiner !== founder)
       await joinCluster(host, { address, role, port: ports.swarmPort }, manager)
-    const now = await record(joiner, manager, name, parts)
+    const now = await record(joiner, manager, name, deps)
     const encryption = ports.isEncrypted ? '; its addresses are public, so overlay networks are encrypted' : ''
     const outcome =
       joiner === founder ? `founded ${name}${encryption}` : `${now}${role === undefined ? ' already' : ''}`
-    parts.report(host.hostname, 'join', outcome)
+    deps.report(host.hostname, 'join', outcome)
   }
   if (managers + roles.filter(role => role === 'manager').length === 2)
-    parts.report(name, 'join', 'with two managers, the loss of either stops all changes: add a third')
+    deps.report(name, 'join', 'with two managers, the loss of either stops all changes: add a third')
 }
 
 function portsOfCluster({ existing }: TargetCluster, fresh: readonly Joiner[], options: FormOptions): ClusterPorts {
@@ -94,7 +94,7 @@ async function otherMembers(
   joiners: readonly Joiner[],
   nodes: readonly Node[],
   { openFirewall = false }: FormOptions,
-  { known, logins, report, signal }: FindClusterParts,
+  { known, logins, report, signal }: FindClusterDeps,
 ): Promise<readonly Peer[]> {
   const others = nodes
     .filter(node => isNodeReady(node) && !joiners.some(({ nodeId }) => nodeId === node.ID))
@@ -113,16 +113,16 @@ async function otherMembers(
   return peers
 }
 
-async function record(joiner: Joiner, manager: SshHost, cluster: string, parts: FindClusterParts): Promise<Role> {
-  const { known } = parts
+async function record(joiner: Joiner, manager: SshHost, cluster: string, deps: FindClusterDeps): Promise<Role> {
+  const { known } = deps
   const Name = joiner.host.hostname
   const NodeID = joiner.nodeId ?? (await readMembership(joiner.host)).NodeID ?? ''
-  const node = await waitUntilReady(manager, NodeID, Name, parts)
+  const node = await waitUntilReady(manager, NodeID, Name, deps)
   // Keep the recorded provider when someone adds the machine again by its SSH address alone.
   const { Driver, Options, Price } =
     joiner.origin.Options === undefined ? (originOfNode(node) ?? joiner.origin) : joiner.origin
   const origin = { ...joiner.origin, Driver, ...(Options && { Options }), ...(Price !== undefined && { Price }) }
-  await labelNode(manager.api(), NodeID, origin, parts)
+  await labelNode(manager.api(), NodeID, origin, deps)
   const Role = node.Spec?.Role ?? 'worker'
   await known.save({ Name, ...origin, Cluster: cluster, NodeID, Role })
   if (Role === 'manager' && !known.clusters().some(({ name }) => name === cluster))

@@ -5,7 +5,7 @@ import { poll } from '../base/async/poll.ts'
 import type { Environment } from '../client/environment.ts'
 
 /** What the operations on machines need from their caller. */
-export interface MachineParts {
+export interface MachineDeps {
   readonly environment: Environment
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -25,7 +25,7 @@ const PARALLEL_MAX = 16
 export async function waitFor<T>(
   what: string,
   limitMs: number,
-  { clock, signal }: Pick<MachineParts, 'clock' | 'signal'>,
+  { clock, signal }: Pick<MachineDeps, 'clock' | 'signal'>,
   probe: () => Promise<T | undefined>,
 ): Promise<T> {
   let reason = ''

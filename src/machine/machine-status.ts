@@ -3,7 +3,7 @@ import { abortable } from '../base/async/abort.ts'
 import { messageOf } from '../base/errors.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import type { KnownMachine } from './known-machines.ts'
-import type { MachineParts } from './machine-parts.ts'
+import type { MachineDeps } from './machine-parts.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 import { clockOffset } from './steps/clock.ts'
@@ -23,18 +23,14 @@ const UNKNOWN = { Role: '', Version: '', Clock: '', Error: '' }
 const PROVIDER_STATES = { starting: 'Starting', stopping: 'Stopping', stopped: 'Stopped' } as const
 
 /** Asks the machine, and its provider if there is one. Never throws for a machine that does not answer. */
-export async function machineStatus(
-  machine: KnownMachine,
-  limitMs: number,
-  parts: MachineParts,
-): Promise<MachineStatus> {
+export async function machineStatus(machine: KnownMachine, limitMs: number, deps: MachineDeps): Promise<MachineStatus> {
   const limit = new AbortController()
-  const timer = parts.clock.after(limitMs, () => limit.abort(new Error(`no answer within ${limitMs / 1000} s`)))
-  const signal = AbortSignal.any([parts.signal, limit.signal])
+  const timer = deps.clock.after(limitMs, () => limit.abort(new Error(`no answer within ${limitMs / 1000} s`)))
+  const signal = AbortSignal.any([deps.signal, limit.signal])
   try {
-    return (await askProvider(machine, { ...parts, signal })) ?? (await askHost(machine, { ...parts, signal }))
+    return (await askProvider(machine, { ...deps, signal })) ?? (await askHost(machine, { ...deps, signal }))
   } catch (error) {
-    parts.signal.throwIfAborted()
+    deps.signal.throwIfAborted()
     const State = limit.signal.aborted ? 'Timeout' : 'Error'
     return { ...UNKNOWN, State, Error: messageOf(error).split('\n')[0] ?? '' }
   } finally {
@@ -45,23 +41,23 @@ export async function machineStatus(
 /** The provider's view of the machine. Undefined if it is running or the query fails, as without credentials. */
 async function askProvider(
   { Name, Driver, Options = {} }: KnownMachine,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<MachineStatus | undefined> {
   if (Driver === SSH_DRIVER) return undefined
-  const found = await openDriver(Driver, parts)
-    .then(async driver => (await driver.find(Name, Options, parts.signal))?.state ?? 'missing')
+  const found = await openDriver(Driver, deps)
+    .then(async driver => (await driver.find(Name, Options, deps.signal))?.state ?? 'missing')
     .catch(() => 'running' as const)
   if (found === 'missing') return { ...UNKNOWN, State: 'Error', Error: `${Driver} has no such machine` }
   return found === 'running' ? undefined : { ...UNKNOWN, State: PROVIDER_STATES[found] }
 }
 
-async function askHost({ SSH }: KnownMachine, parts: MachineParts): Promise<MachineStatus> {
-  await using host = await SshHost.open(parseSshTarget(SSH), parts, { isBatch: true })
-  const aheadMs = Math.round((await clockOffset(host, parts)).aheadMs)
+async function askHost({ SSH }: KnownMachine, deps: MachineDeps): Promise<MachineStatus> {
+  await using host = await SshHost.open(parseSshTarget(SSH), deps, { isBatch: true })
+  const aheadMs = Math.round((await clockOffset(host, deps)).aheadMs)
   const offset = Math.abs(aheadMs) < 1000 ? `${aheadMs} ms` : `${Math.round(aheadMs / 1000)} s`
   const Clock = aheadMs < 0 ? offset : `+${offset}`
   const get = async <P extends string>(path: Path<'GET', P>): Promise<Answer<'GET', P>> =>
-    abortable(host.api().get<P>(path), parts.signal)
+    abortable(host.api().get<P>(path), deps.signal)
   const { Swarm } = await get('/info')
   const Version = await installedVersion(host)
   const { LocalNodeState, ControlAvailable, NodeID = '', Error = '' } = Swarm ?? {}

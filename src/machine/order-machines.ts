@@ -2,7 +2,7 @@ import { checkCluster, type AddOptions } from './add-machines.ts'
 import { openDriver } from './drivers/driver-table.ts'
 import type { DriverOptions, MachineDriver, MachineOrder, Quote } from './drivers/driver.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { refuse, type MachineParts } from './machine-parts.ts'
+import { refuse, type MachineDeps } from './machine-parts.ts'
 import { choosePublicKey } from './public-key.ts'
 import { onlyCluster } from './steps/find-cluster.ts'
 import type { Role } from './steps/join.ts'
@@ -40,23 +40,23 @@ export interface Orders {
 export async function orderMachines(
   names: readonly string[],
   request: OrderOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<Orders> {
   const { driver: driverName } = request
-  const known = new KnownMachines(parts.environment)
+  const known = new KnownMachines(deps.environment)
   refuse(names.flatMap(name => nameProblem(name, driverName, known)))
-  const driver = await openDriver(driverName, parts)
-  const { key: sshPublicKey, warning } = await choosePublicKey(request.keyFile, parts)
+  const driver = await openDriver(driverName, deps)
+  const { key: sshPublicKey, warning } = await choosePublicKey(request.keyFile, deps)
   const orders = names.map(name => ({ name, sshPublicKey, options: optionsOf(name, request, known) }))
-  const quotes = await driver.check(orders, parts.signal)
+  const quotes = await driver.check(orders, deps.signal)
   const quoted = orders.map((order, at) => [order, quotes[at] ?? { description: '' }] as const)
   for (const [{ name }, { description, price, warnings = [] }] of quoted)
     for (const text of [`${description}${price === undefined ? '' : `, ${price}`}`, ...warnings])
-      parts.report(name, 'order', text)
-  if (warning !== undefined) parts.report(names[0] ?? '', 'order', warning)
+      deps.report(name, 'order', text)
+  if (warning !== undefined) deps.report(names[0] ?? '', 'order', warning)
   const systems = quotes.flatMap(({ system }) => system ?? [])
   // Check the cluster only if all machines are new: existing ones may be its managers, and may be stopped.
-  if (systems.length === names.length) await checkCluster(names, request.role, request, parts)
+  if (systems.length === names.length) await checkCluster(names, request.role, request, deps)
   for (const system of systems) await findPackage(system, request.packages)
   return { driverName, driver, quoted }
 }

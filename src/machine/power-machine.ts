@@ -2,7 +2,7 @@ import { labelNode, NODE_LIMIT_MS, openManager, repointCluster } from './cluster
 import { awaitBoot, targetOf } from './create-machines.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, waitFor, type MachineDeps } from './machine-parts.ts'
 import { Logins } from './ssh/logins.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
@@ -16,7 +16,7 @@ const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id; systemctl show -p Userspac
 export async function powerMachine(
   machine: KnownMachine,
   action: 'start' | 'stop' | 'kill',
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
   const { Name, Driver, Options = {} } = machine
   if (Driver === SSH_DRIVER)
@@ -24,44 +24,44 @@ export async function powerMachine(
       `${Name}: no driver created it, so Shoal cannot switch it on again. Use its provider's console, or ` +
         `"shoal machine ssh ${Name} poweroff"`,
     )
-  const driver = await openDriver(Driver, parts)
-  const found = await driver.find(Name, Options, parts.signal)
+  const driver = await openDriver(Driver, deps)
+  const found = await driver.find(Name, Options, deps.signal)
   if (found === undefined)
     throw machineProblem(`${Name}: ${Driver} has no such machine. Run "shoal machine rm -f ${Name}"`)
-  await driver.act(found, action, parts.signal)
+  await driver.act(found, action, deps.signal)
   if (action !== 'start') return
-  const target = targetOf((await driver.find(Name, Options, parts.signal)) ?? found)
+  const target = targetOf((await driver.find(Name, Options, deps.signal)) ?? found)
   const isMoved = target.host !== parseSshTarget(machine.SSH).host
-  if (isMoved) await forgetHostKey(target, parts)
-  await using logins = new Logins(parts)
-  await startDaemon(await awaitBoot(isMoved ? target : parseSshTarget(machine.SSH), logins, parts), parts)
-  if (isMoved) await recordNewAddress({ ...machine, SSH: describeTarget(target) }, parts)
+  if (isMoved) await forgetHostKey(target, deps)
+  await using logins = new Logins(deps)
+  await startDaemon(await awaitBoot(isMoved ? target : parseSshTarget(machine.SSH), logins, deps), deps)
+  if (isMoved) await recordNewAddress({ ...machine, SSH: describeTarget(target) }, deps)
 }
 
 /** Some providers give a machine another public address at each start. */
-async function recordNewAddress(machine: KnownMachine, parts: MachineParts): Promise<void> {
-  const known = new KnownMachines(parts.environment)
+async function recordNewAddress(machine: KnownMachine, deps: MachineDeps): Promise<void> {
+  const known = new KnownMachines(deps.environment)
   const { Name, SSH, Cluster, NodeID } = machine
   await known.save(machine)
-  parts.report(Name, 'start', `its address is now ${SSH}`)
+  deps.report(Name, 'start', `its address is now ${SSH}`)
   if (Cluster === undefined || NodeID === undefined) return
   await repointCluster(Cluster, known)
-  await using manager = await openManager(Cluster, known.membersOf(Cluster), parts)
-  await labelNode(manager.api(), NodeID, machine, parts)
+  await using manager = await openManager(Cluster, known.membersOf(Cluster), deps)
+  await labelNode(manager.api(), NodeID, machine, deps)
 }
 
 /** Reboots the machine, and waits for its daemon. */
-export async function restartMachine({ Name, SSH }: KnownMachine, parts: MachineParts): Promise<void> {
+export async function restartMachine({ Name, SSH }: KnownMachine, deps: MachineDeps): Promise<void> {
   const target = parseSshTarget(SSH)
-  await using before = await SshHost.open(target, parts)
+  await using before = await SshHost.open(target, deps)
   // Delayed, so that this command ends before its connection does.
   const bootId = await before.run(
     `${BOOT_ID}; systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot`,
   )
-  await waitFor(`${Name} to boot`, 3 * NODE_LIMIT_MS, parts, async () => {
-    await using host = await SshHost.open(target, parts, { isBatch: true })
+  await waitFor(`${Name} to boot`, 3 * NODE_LIMIT_MS, deps, async () => {
+    await using host = await SshHost.open(target, deps, { isBatch: true })
     if ((await host.run(BOOT_ID)) === bootId) return undefined
-    await startDaemon(host, parts)
+    await startDaemon(host, deps)
     return true
   })
 }

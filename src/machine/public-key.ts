@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { machineProblem, type MachineParts } from './machine-parts.ts'
+import { machineProblem, type MachineDeps } from './machine-parts.ts'
 import { runTool } from './ssh/run-tool.ts'
 import { sshSettings } from './ssh/ssh-config.ts'
 
@@ -9,12 +9,12 @@ import { sshSettings } from './ssh/ssh-config.ts'
  */
 export async function choosePublicKey(
   file: string | undefined,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<{ readonly key: string; readonly warning?: string }> {
   const read = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
   const offered = keysIn([
-    (await runTool(['ssh-add', '-L'], parts)).stdout,
-    ...(await sshSettings('identityfile', { host: 'new-machine' }, parts)).map(path => read(`${path}.pub`)),
+    (await runTool(['ssh-add', '-L'], deps)).stdout,
+    ...(await sshSettings('identityfile', { host: 'new-machine' }, deps)).map(path => read(`${path}.pub`)),
   ])
   const [key] = file === undefined ? offered : keysIn([read(`${file}.pub`), read(file)])
   if (key === undefined)

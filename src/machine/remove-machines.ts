@@ -7,7 +7,7 @@ import { changeNode, isNodeReady, NODE_LIMIT_MS, openManager, readMembership, re
 import { checkDrain, DrainedNodes, refuseStrandedData, whyVolumeStays } from './drain-nodes.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, onAll, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, waitFor, type MachineDeps } from './machine-parts.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
@@ -23,7 +23,7 @@ export interface RemoveOptions {
   readonly confirm: (plan: readonly string[]) => Promise<boolean>
 }
 
-interface RemoveParts extends MachineParts {
+interface RemoveDeps extends MachineDeps {
   readonly isForced: boolean
   readonly known: KnownMachines
 }
@@ -51,7 +51,7 @@ export function majorityProblem(nodes: readonly Node[], ids: readonly (string | 
 export async function removeMachines(
   machines: readonly KnownMachine[],
   { isForced, confirm }: RemoveOptions,
-  given: MachineParts,
+  given: MachineDeps,
 ): Promise<void> {
   const parts = { ...given, isForced, known: new KnownMachines(given.environment) }
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
@@ -82,23 +82,23 @@ export async function removeMachines(
 }
 
 /** With --force, a step that fails is skipped. */
-async function attempt<T>(name: string, parts: RemoveParts, step: () => Promise<T>): Promise<T | undefined> {
+async function attempt<T>(name: string, deps: RemoveDeps, step: () => Promise<T>): Promise<T | undefined> {
   try {
     return await step()
   } catch (error) {
-    parts.signal.throwIfAborted()
-    if (!parts.isForced) throw machineProblem(`${messageOf(error)}\nIf ${name} is lost, add --force`)
-    parts.report(name, 'remove', `going on without it: ${messageOf(error).split('\n')[0] ?? ''}`)
+    deps.signal.throwIfAborted()
+    if (!deps.isForced) throw machineProblem(`${messageOf(error)}\nIf ${name} is lost, add --force`)
+    deps.report(name, 'remove', `going on without it: ${messageOf(error).split('\n')[0] ?? ''}`)
     return undefined
   }
 }
 
 /** Checks up front that the host or its provider is reachable, so that the removal does not fail at its last step. */
-async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMachine, parts: RemoveParts) {
-  if (Driver !== SSH_DRIVER) await (await openDriver(Driver, parts)).find(Name, Options, parts.signal)
+async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMachine, deps: RemoveDeps) {
+  if (Driver !== SSH_DRIVER) await (await openDriver(Driver, deps)).find(Name, Options, deps.signal)
   else if (Cluster !== undefined)
-    await attempt(Name, parts, async () => {
-      await using host = await SshHost.open(parseSshTarget(SSH), parts)
+    await attempt(Name, deps, async () => {
+      await using host = await SshHost.open(parseSshTarget(SSH), deps)
       await readMembership(host)
     })
 }
@@ -108,9 +108,9 @@ async function removeAll(
   going: readonly KnownMachine[],
   members: readonly Node[],
   manager: ApiClient | undefined,
-  parts: RemoveParts,
+  deps: RemoveDeps,
 ): Promise<void> {
-  const drained = new DrainedNodes(manager, parts)
+  const drained = new DrainedNodes(manager, deps)
   const removeEach = async (): Promise<void> => {
     // Drain all nodes first, so that no task moves to a node that is removed next.
     for (const node of members) await drained.add(node)
@@ -118,13 +118,13 @@ async function removeAll(
       const { Name, NodeID } = machine
       const node = members.find(({ ID }) => ID === NodeID)
       if (manager !== undefined && node !== undefined) {
-        await awaitVolumes(machine, node, manager, parts)
-        await retire(machine, node, manager, parts)
+        await awaitVolumes(machine, node, manager, deps)
+        await retire(machine, node, manager, deps)
         drained.keep(node)
       }
       await withUnfinishedNote(
         () => `${Name} is partly removed. To finish: shoal machine rm ${namesFrom(going, machine)}`,
-        async () => removeOne(machine, node, manager, parts),
+        async () => removeOne(machine, node, manager, deps),
       )
     }
   }
@@ -142,16 +142,16 @@ async function removeOne(
   machine: KnownMachine,
   node: Node | undefined,
   manager: ApiClient | undefined,
-  parts: RemoveParts,
+  deps: RemoveDeps,
 ): Promise<void> {
   const { Name, Driver, Cluster } = machine
-  if (Driver !== SSH_DRIVER) await deleteAtProvider(machine, parts)
-  else if (Cluster !== undefined && (await attempt(Name, parts, async () => leave(machine, parts))) === undefined)
-    parts.report(Name, 'remove', 'its containers may still run. To stop them, run there: shoal swarm leave --force')
+  if (Driver !== SSH_DRIVER) await deleteAtProvider(machine, deps)
+  else if (Cluster !== undefined && (await attempt(Name, deps, async () => leave(machine, deps))) === undefined)
+    deps.report(Name, 'remove', 'its containers may still run. To stop them, run there: shoal swarm leave --force')
   if (node !== undefined) await manager?.delete(`/nodes/${node.ID ?? ''}`, { force: true })
-  await parts.known.forget(Name)
-  if (Cluster !== undefined) await repointCluster(Cluster, parts.known)
-  parts.report(Name, 'remove', 'done')
+  await deps.known.forget(Name)
+  if (Cluster !== undefined) await repointCluster(Cluster, deps.known)
+  deps.report(Name, 'remove', 'done')
 }
 
 function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
@@ -185,40 +185,40 @@ async function listVolumes(manager: ApiClient): Promise<readonly StickyVolumeJso
 }
 
 /** Waits until the drain has moved the volumes of services. @throws if one cannot leave the node */
-async function awaitVolumes({ Name }: KnownMachine, node: Node, manager: ApiClient, parts: RemoveParts): Promise<void> {
-  for (let reported = ''; ; await parts.clock.sleep(VOLUME_POLL_MS, parts.signal)) {
+async function awaitVolumes({ Name }: KnownMachine, node: Node, manager: ApiClient, deps: RemoveDeps): Promise<void> {
+  for (let reported = ''; ; await deps.clock.sleep(VOLUME_POLL_MS, deps.signal)) {
     const left = (await listVolumes(manager)).filter(
       ({ NodeID, Services }) => NodeID === node.ID && Services.length > 0,
     )
     if (left.length === 0) return
     const problems = left.flatMap(volume => whyVolumeStays(volume) ?? [])
-    if (problems.length > 0) return refuseStrandedData(Name, problems, parts)
+    if (problems.length > 0) return refuseStrandedData(Name, problems, deps)
     const failure = left.find(({ MoveFailure }) => MoveFailure !== undefined)?.MoveFailure?.Message
     const names = left.map(each => each.Name).join(', ')
     const text = `moving the volumes ${names}${failure ? `; last failure: ${failure}` : ''}`
-    if (text !== reported) parts.report(Name, 'remove', (reported = text))
+    if (text !== reported) deps.report(Name, 'remove', (reported = text))
   }
 }
 
 /** Waits until the node's tasks have ended, and demotes the node. */
-async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, parts: MachineParts): Promise<void> {
+async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, deps: MachineDeps): Promise<void> {
   const { ID = '' } = node
   if (node.Status?.State === 'ready') {
-    await waitFor(`the tasks of ${Name} to end`, DRAIN_LIMIT_MS, parts, async () => {
+    await waitFor(`the tasks of ${Name} to end`, DRAIN_LIMIT_MS, deps, async () => {
       const tasks = await manager.get('/tasks', { filters: JSON.stringify({ node: [ID] }) })
       return tasks.every(({ Status }) => Status?.State !== 'running') || undefined
     })
-    parts.report(Name, 'remove', 'drained')
+    deps.report(Name, 'remove', 'drained')
   }
-  await changeNode(manager, ID, parts, spec => ({ ...spec, Role: 'worker' }))
-  await waitFor(`the demotion of ${Name}`, NODE_LIMIT_MS, parts, async () => {
+  await changeNode(manager, ID, deps, spec => ({ ...spec, Role: 'worker' }))
+  await waitFor(`the demotion of ${Name}`, NODE_LIMIT_MS, deps, async () => {
     const { ManagerStatus } = await manager.get(`/nodes/${ID}`)
     return (ManagerStatus ?? undefined) === undefined || undefined
   })
 }
 
-async function leave({ SSH, NodeID }: KnownMachine, parts: MachineParts): Promise<'left'> {
-  await using host = await SshHost.open(parseSshTarget(SSH), parts)
+async function leave({ SSH, NodeID }: KnownMachine, deps: MachineDeps): Promise<'left'> {
+  await using host = await SshHost.open(parseSshTarget(SSH), deps)
   const { NodeID: present = '', LocalNodeState } = await readMembership(host)
   // It may have left in an interrupted run, or joined another cluster since.
   if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(present))
@@ -226,10 +226,10 @@ async function leave({ SSH, NodeID }: KnownMachine, parts: MachineParts): Promis
   return 'left'
 }
 
-async function deleteAtProvider({ Name, SSH, Driver, Options = {} }: KnownMachine, parts: MachineParts): Promise<void> {
-  const driver = await openDriver(Driver, parts)
+async function deleteAtProvider({ Name, SSH, Driver, Options = {} }: KnownMachine, deps: MachineDeps): Promise<void> {
+  const driver = await openDriver(Driver, deps)
   // An interrupted removal may have left its disk, address or firewall.
   const gone = { name: Name, options: Options, id: '', state: 'stopped', sshUser: '' } as const
-  await driver.act((await driver.find(Name, Options, parts.signal)) ?? gone, 'remove', parts.signal)
-  await forgetHostKey(parseSshTarget(SSH), parts)
+  await driver.act((await driver.find(Name, Options, deps.signal)) ?? gone, 'remove', deps.signal)
+  await forgetHostKey(parseSshTarget(SSH), deps)
 }

@@ -3,7 +3,7 @@ import { withUnfinishedNote } from '../base/unfinished.ts'
 import { VERSION } from '../base/version.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS, openManager } from './cluster.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, onAll, refuse, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, refuse, waitFor, type MachineDeps } from './machine-parts.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts, type HostFacts } from './steps/host-facts.ts'
@@ -30,13 +30,12 @@ export function isNewer(version: string, other: string): boolean {
 export async function upgradeMachines(
   machines: readonly KnownMachine[],
   packageFiles: readonly string[],
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
-  const known = new KnownMachines(parts.environment)
+  const known = new KnownMachines(deps.environment)
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
-    using packages = new Packages(packageFiles, parts)
-    await using manager =
-      cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), parts)
+    using packages = new Packages(packageFiles, deps)
+    await using manager = cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), deps)
     const nodes = (await manager?.api().get('/nodes')) ?? []
     const members = machines.filter(({ Cluster }) => Cluster === cluster)
     refuse(
@@ -48,11 +47,11 @@ export async function upgradeMachines(
         ),
     )
     const order = upgradeOrder(members, nodes)
-    await preparePackages(order, packages, parts)
+    await preparePackages(order, packages, deps)
     for (const [at, machine] of order.entries())
       await withUnfinishedNote(
         () => describeProgress(order, at),
-        async () => upgradeOne(machine, manager, packages, parts),
+        async () => upgradeOne(machine, manager, packages, deps),
       )
   }
 }
@@ -61,21 +60,21 @@ export async function upgradeMachines(
  * Checks all machines, and builds missing packages. Builds on a manager where possible, so that managers never run code
  * that a worker built.
  */
-async function preparePackages(order: readonly KnownMachine[], packages: Packages, parts: MachineParts): Promise<void> {
+async function preparePackages(order: readonly KnownMachine[], packages: Packages, deps: MachineDeps): Promise<void> {
   const checked = await onAll(order, async machine => ({
     machine,
-    facts: await checkMachine(machine, packages, parts),
+    facts: await checkMachine(machine, packages, deps),
   }))
   const lastOfEachKind = new Map(checked.map(each => [`${each.facts.family} ${each.facts.architecture}`, each]))
   for (const { machine, facts } of lastOfEachKind.values()) {
-    await using host = await SshHost.open(parseSshTarget(machine.SSH), parts)
+    await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
     await packages.provide({ host, facts, cluster: machine.Cluster })
   }
 }
 
 /** @throws ShoalError `machine-problems` if the machine cannot be upgraded */
-async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, parts: MachineParts): Promise<HostFacts> {
-  await using host = await SshHost.open(parseSshTarget(SSH), parts)
+async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, deps: MachineDeps): Promise<HostFacts> {
+  await using host = await SshHost.open(parseSshTarget(SSH), deps)
   const facts = await readFacts(host)
   const { shoalVersion, problems, architecture, family } = facts
   refuse(problems.map(problem => `${Name}: ${problem}`))
@@ -110,24 +109,24 @@ async function upgradeOne(
   { Name, SSH, NodeID }: KnownMachine,
   manager: SshHost | undefined,
   packages: Packages,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
-  await using host = await SshHost.open(parseSshTarget(SSH), parts)
+  await using host = await SshHost.open(parseSshTarget(SSH), deps)
   const facts = await readFacts(host)
-  const { version, isChanged } = await installPackage(host, facts, packages, parts)
-  await startDaemon(host, parts)
+  const { version, isChanged } = await installPackage(host, facts, packages, deps)
+  await startDaemon(host, deps)
   if (manager !== undefined) {
-    const membership = await settledMembership(host, parts)
+    const membership = await settledMembership(host, deps)
     if (membership === undefined)
       throw machineProblem(`${Name}: it has left its cluster. Run "shoal machine add ${Name}"`)
     // A manager's own answer shows that its new process has caught up.
     const witness = membership.ControlAvailable === true ? host : manager
-    await waitFor(`${Name} and all managers to be ready`, NODE_LIMIT_MS, parts, async () => {
+    await waitFor(`${Name} and all managers to be ready`, NODE_LIMIT_MS, deps, async () => {
       const nodes = await witness.api().get('/nodes')
       return (
         nodes.every(node => isNodeReady(node) || (node.ID !== NodeID && node.Spec?.Role !== 'manager')) || undefined
       )
     })
   }
-  parts.report(Name, 'upgrade', describeUpgrade(facts.shoalVersion, version, isChanged))
+  deps.report(Name, 'upgrade', describeUpgrade(facts.shoalVersion, version, isChanged))
 }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { basename } from 'node:path'
 import { ENTRIES, GLOBAL_FLAGS, PROGRAM } from '../../src/cli/command-table.ts'
 import { findCommand } from '../../src/cli/command/find-command.ts'
-import { type FeatureParts, createFeatures } from '../../src/daemon/feature.ts'
+import { type FeatureDeps, createFeatures } from '../../src/daemon/feature.ts'
 import { API_FEATURES } from '../../src/features/api.ts'
 import { rulesWith } from '../../src/http/access/route-rules.ts'
 import { SystemClock } from '../../src/platform/clock/system-clock.ts'
@@ -90,7 +90,7 @@ test('the commands that the pages show exist, with their long flags', async () =
 
 test("the API reference has each of Shoal's own routes, with its role", () => {
   const rows = read('docs/reference/api.md').matchAll(/^\| `([A-Z]+ \S+)` \| (\w+) \|/gm)
-  const parts = { engine: {}, clock: new SystemClock(), logger: new MemoryLogger() } as unknown as FeatureParts
+  const parts = { engine: {}, clock: new SystemClock(), logger: new MemoryLogger() } as unknown as FeatureDeps
   const rules = Object.entries(rulesWith(createFeatures(API_FEATURES, parts).routes))
   const own = rules.filter(([route]) => / \/(shoal|swarm\/(images|blobs|builders|builds|folders))\b/.test(route))
   assert.deepEqual(

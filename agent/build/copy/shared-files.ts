@@ -17,7 +17,7 @@ interface SharedFile {
   readonly target: string
 }
 
-export interface SharedFilesParts {
+export interface SharedFilesDeps {
   /** Mounted layers that a COPY --from reads, and their directories, bottom first. */
   readonly root: string
   readonly directories: readonly string[]
@@ -32,16 +32,16 @@ export interface SharedFilesParts {
  * placeholders stand in until the step's root is unmounted, since a link cannot cross an overlay mount.
  */
 export class SharedFiles {
-  readonly #parts: SharedFilesParts
+  readonly #deps: SharedFilesDeps
   readonly #files: SharedFile[] = []
 
-  constructor(parts: SharedFilesParts) {
-    this.#parts = parts
+  constructor(deps: SharedFilesDeps) {
+    this.#deps = deps
   }
 
   /** Writes a placeholder if the file can be shared. @returns true if so; otherwise the caller must copy the file */
   async take(source: string, target: string, stat: Stats): Promise<boolean> {
-    const { root } = this.#parts
+    const { root } = this.#deps
     if (stat.size < SHARED_BYTES_MIN || !source.startsWith(`${root}/`)) return false
     const found = await this.#findInLayers(source.slice(root.length), stat)
     if (found === undefined || (await this.#isInLowerLayer(stat))) return false
@@ -67,13 +67,13 @@ export class SharedFiles {
       const folder = pathOf(dirname(path))
       const { atime, mtime } = await lstat(folder)
       await rm(pathOf(path))
-      await link(pathOf(source), pathOf(path)).catch(() => copyWhole(source, path, this.#parts.mounts))
+      await link(pathOf(source), pathOf(path)).catch(() => copyWhole(source, path, this.#deps.mounts))
       await lutimes(folder, atime, mtime)
     }
   }
 
   async #findInLayers(path: string, stat: Stats): Promise<string | undefined> {
-    const directory = await topmostWith(path, this.#parts.directories)
+    const directory = await topmostWith(path, this.#deps.directories)
     if (directory === undefined) return undefined
     const { ino, size } = await lstat(pathOf(join(directory, path)))
     return ino === stat.ino && size === stat.size ? join(directory, path) : undefined
@@ -81,9 +81,9 @@ export class SharedFiles {
 
   /** Whether a lower layer already has this inode. Sharing it again would look like a hard link in containers. */
   async #isInLowerLayer({ ino, size }: Stats): Promise<boolean> {
-    for (const { directory, layer } of this.#parts.below) {
+    for (const { directory, layer } of this.#deps.below) {
       if (layer.sizeBytes < size) continue
-      const found = await this.#parts.processes.run(['find', directory, '-xdev', '-inum', String(ino)])
+      const found = await this.#deps.processes.run(['find', directory, '-xdev', '-inum', String(ino)])
       if (found.code !== 0 || found.stdout.length > 0) return true
     }
     return false
@@ -91,7 +91,7 @@ export class SharedFiles {
 }
 
 /** The fallback for when the file system refuses a hard link. */
-async function copyWhole(source: string, target: string, mounts: SharedFilesParts['mounts']): Promise<void> {
+async function copyWhole(source: string, target: string, mounts: SharedFilesDeps['mounts']): Promise<void> {
   const stat = await lstat(pathOf(source))
   await copyFile(pathOf(source), pathOf(target))
   await lchown(pathOf(target), stat.uid, stat.gid)

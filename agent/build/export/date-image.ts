@@ -2,7 +2,7 @@ import type { ImageStore } from '../../engine/image/image-store.ts'
 import { withConfigFields, type BuiltImage } from './built-images.ts'
 import { clampTimes } from './clamp-times.ts'
 
-interface DateParts {
+interface DateDeps {
   readonly store: ImageStore
   readonly hold: (release: () => Promise<void>) => void
 }
@@ -15,7 +15,7 @@ interface DateParts {
 export async function clampImageTimes(
   image: BuiltImage,
   { epoch, rewritesTimes }: { readonly epoch: number; readonly rewritesTimes: boolean },
-  parts: DateParts,
+  deps: DateDeps,
   signal: AbortSignal,
 ): Promise<BuiltImage> {
   const { file, base } = image
@@ -23,7 +23,7 @@ export async function clampImageTimes(
   const clamp = (time: string | undefined): string => (Date.parse(time ?? '') <= epoch * 1000 ? (time ?? '') : limit)
   const diffIds: string[] = []
   for (const [at, diffId] of image.diffIds.entries())
-    diffIds.push(rewritesTimes && at >= base.layers ? await rewriteLayer(diffId, epoch, parts, signal) : diffId)
+    diffIds.push(rewritesTimes && at >= base.layers ? await rewriteLayer(diffId, epoch, deps, signal) : diffId)
   return withConfigFields(image, {
     created: clamp(file.created),
     history: file.history?.map((entry, at) =>
@@ -36,7 +36,7 @@ export async function clampImageTimes(
 async function rewriteLayer(
   diffId: string,
   epoch: number,
-  { store, hold }: DateParts,
+  { store, hold }: DateDeps,
   signal: AbortSignal,
 ): Promise<string> {
   await using unpacked = await store.layers.unpack(clampTimes(store.layers.tar(diffId), epoch), signal)

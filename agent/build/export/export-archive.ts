@@ -2,7 +2,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import { ClientStore } from '../buildkit/session/client-store.ts'
 import { sendBytes } from '../buildkit/session/send-files.ts'
 import { imageForHost, type BuiltImages } from './built-images.ts'
-import { imageAnswer, type ExportAnswer, type ExportParts } from './export-parts.ts'
+import { imageAnswer, type ExportAnswer, type ExportDeps } from './export-parts.ts'
 import { imageArchive } from './image-archive.ts'
 import { layOut, planLayout } from './image-layout.ts'
 import { openLayers } from './layer-blobs.ts'
@@ -15,10 +15,10 @@ const FOLDER_STORE = 'export'
 export async function exportArchive(
   images: BuiltImages,
   output: ArchiveOutput,
-  parts: ExportParts,
+  deps: ExportDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  const { client, architecture, clock } = parts
+  const { client, architecture, clock } = deps
   const { format, names, epoch } = output
   if (planLayout(images, output).hasIndex && format === 'docker')
     throw new ShoalError(
@@ -28,7 +28,7 @@ export async function exportArchive(
     )
   const hostImage = imageForHost(images, architecture)
   const diffIds = images.all.flatMap(image => image.diffIds)
-  await using layers = await openLayers(diffIds, output.compression, parts, signal)
+  await using layers = await openLayers(diffIds, output.compression, deps, signal)
   const layout = layOut(images, output, layers.packed)
   const blobs = [...layers.blobs, ...layout.blobs, ...layout.manifests, layout.top]
   const created = new Date(epoch === undefined ? clock.nowMs() : epoch * 1000).toISOString().replace(/\.\d+/, '')

@@ -13,7 +13,7 @@ import { sendBytes, sendFiles, type FilesToSend } from '../buildkit/session/send
 import { TimeSlicer } from '../copy/time-slicer.ts'
 import { StepRoot } from '../step-root.ts'
 import type { BuiltImage, BuiltImages } from './built-images.ts'
-import type { ExportAnswer, ExportParts } from './export-parts.ts'
+import type { ExportAnswer, ExportDeps } from './export-parts.ts'
 import { contentsOf, filesOf, type ExportedFile, type FilesOptions } from './image-files.ts'
 import type { FilesOutput } from './output.ts'
 import type { Provenance } from './provenance.ts'
@@ -27,16 +27,16 @@ const WHOLE_TRANSFER = { 'buildkit-exporter-multi-platform': '1' }
 export async function exportFiles(
   { all, isByPlatform, provenance }: BuiltImages,
   output: FilesOutput,
-  parts: ExportParts,
+  deps: ExportDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { id, epoch, isSplit = isByPlatform } = output
-  const options = { mounts: parts.kernel.mounts, epoch, slicer: new TimeSlicer(signal) }
+  const options = { mounts: deps.kernel.mounts, epoch, slicer: new TimeSlicer(signal) }
   const roots = new Map<string, StepRoot>()
   try {
     for (const image of all) {
       const folder = platformText(image.platform).replaceAll('/', '_')
-      const opened = await rootOf(image, parts)
+      const opened = await rootOf(image, deps)
       roots.set(folder, opened)
       if (provenance === undefined || provenance.isInlineOnly) continue
       const name = `${output.attestationPrefix}${provenance.filename}`
@@ -47,8 +47,8 @@ export async function exportFiles(
     }
     const paths = [...roots.values()].map(({ root }) => root)
     const files = isSplit ? inFolders(roots, options) : filesOf(paths, '', options)
-    if (output.kind === 'tar') await sendBytes(parts.client, id, tarOf(files), signal)
-    else await sendFiles(parts.client, id, toSend(files), signal, output.deletes ? WHOLE_TRANSFER : {})
+    if (output.kind === 'tar') await sendBytes(deps.client, id, tarOf(files), signal)
+    else await sendFiles(deps.client, id, toSend(files), signal, output.deletes ? WHOLE_TRANSFER : {})
     return {}
   } finally {
     for (const root of roots.values()) await root[Symbol.asyncDispose]()
@@ -56,7 +56,7 @@ export async function exportFiles(
 }
 
 /** The image's files as containers see them. Changes are discarded. */
-async function rootOf({ diffIds }: BuiltImage, { snapshotter, store, random }: ExportParts): Promise<StepRoot> {
+async function rootOf({ diffIds }: BuiltImage, { snapshotter, store, random }: ExportDeps): Promise<StepRoot> {
   const layers = diffIds.map(diffId => store.layers.directory(diffId))
   return StepRoot.open(`export-${createHexId(random).slice(0, 12)}`, layers, { snapshotter, layers: store.layers })
 }

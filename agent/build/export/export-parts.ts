@@ -3,7 +3,7 @@ import type { BuildProgress } from '../buildkit/control/build-progress.ts'
 import type { BuildClient } from '../buildkit/session/client-session.ts'
 import type { Descriptor } from './layer-blobs.ts'
 
-export interface ExportParts extends Pick<
+export interface ExportDeps extends Pick<
   BuilderParts,
   'images' | 'registry' | 'store' | 'snapshotter' | 'random' | 'architecture' | 'kernel' | 'clock'
 > {

@@ -3,13 +3,13 @@ import type { BuiltImage, BuiltImages } from './built-images.ts'
 import { clampImageTimes } from './date-image.ts'
 import { exportArchive } from './export-archive.ts'
 import { exportFiles } from './export-files.ts'
-import type { ExportAnswer, ExportParts } from './export-parts.ts'
+import type { ExportAnswer, ExportDeps } from './export-parts.ts'
 import { exportToStore } from './export-to-store.ts'
 import type { Output } from './output.ts'
 
 const TITLES = { image: 'exporting to image', folder: 'exporting to client directory', tar: 'exporting to client tar' }
 
-export interface ResultParts extends ExportParts {
+export interface ResultDeps extends ExportDeps {
   /** The build's SOURCE_DATE_EPOCH. */
   readonly epoch: number | undefined
   /** Registers a function that unpins a new layer when the build ends. */
@@ -22,13 +22,13 @@ export interface ResultParts extends ExportParts {
 export async function exportResult(
   images: BuiltImages,
   output: Output,
-  parts: ResultParts,
+  deps: ResultDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const title = output.kind === 'archive' ? `exporting to ${output.format} image format` : TITLES[output.kind]
-  const step = parts.progress.begin(title)
+  const step = deps.progress.begin(title)
   try {
-    const answer = await exportAs({ ...output, epoch: output.epoch ?? parts.epoch }, images, step, parts, signal)
+    const answer = await exportAs({ ...output, epoch: output.epoch ?? deps.epoch }, images, step, deps, signal)
     step.end()
     return answer
   } catch (error) {
@@ -41,17 +41,17 @@ async function exportAs(
   output: Output,
   built: BuiltImages,
   step: ProgressStep,
-  parts: ResultParts,
+  deps: ResultDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  if (output.kind !== 'image' && output.kind !== 'archive') return exportFiles(built, output, parts, signal)
+  if (output.kind !== 'image' && output.kind !== 'archive') return exportFiles(built, output, deps, signal)
   const { epoch, rewritesTimes } = output
   if (rewritesTimes && epoch === undefined) step.log('rewrite-timestamp changes nothing without SOURCE_DATE_EPOCH\n')
   const all: BuiltImage[] = []
   for (const image of built.all)
-    all.push(epoch === undefined ? image : await clampImageTimes(image, { epoch, rewritesTimes }, parts, signal))
+    all.push(epoch === undefined ? image : await clampImageTimes(image, { epoch, rewritesTimes }, deps, signal))
   const images = { ...built, all }
   return output.kind === 'image'
-    ? exportToStore(images, output, step, parts, signal)
-    : exportArchive(images, output, parts, signal)
+    ? exportToStore(images, output, step, deps, signal)
+    : exportArchive(images, output, deps, signal)
 }

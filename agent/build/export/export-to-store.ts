@@ -2,27 +2,27 @@ import { familiarKey, parseReference } from '../../../src/api/engine/image-refer
 import { platformText } from '../../engine/image/platform.ts'
 import type { ProgressStep } from '../buildkit/control/build-progress.ts'
 import { imageForHost, type BuiltImage, type BuiltImages } from './built-images.ts'
-import { imageAnswer, type ExportAnswer, type ExportParts } from './export-parts.ts'
+import { imageAnswer, type ExportAnswer, type ExportDeps } from './export-parts.ts'
 import { layOut, planLayout } from './image-layout.ts'
 import type { Descriptor } from './layer-blobs.ts'
 import type { StoreOutput } from './output.ts'
 import { pushLayout } from './push-layout.ts'
 
-type StoreParts = ExportParts & { readonly keep: (imageId: string) => void }
+type StoreDeps = ExportDeps & { readonly keep: (imageId: string) => void }
 
 /** Tags the image in this host's store and, if requested, pushes all platforms with their provenance. */
 export async function exportToStore(
   images: BuiltImages,
   output: StoreOutput,
   step: ProgressStep,
-  parts: StoreParts,
+  deps: StoreDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { names, isPushed, isStored } = output
-  const hostImage = imageForHost(images, parts.architecture)
+  const hostImage = imageForHost(images, deps.architecture)
   // Validate the output before any tag changes.
   if (isPushed) planLayout(images, output)
-  if (isStored) await store(hostImage, output.isByDigest ? [] : names, step, parts)
+  if (isStored) await store(hostImage, output.isByDigest ? [] : names, step, deps)
   if (!isPushed) {
     if (images.all.length > 1)
       step.log(`only ${platformText(hostImage.platform)} is kept here: --push and -o type=oci have all\n`)
@@ -32,9 +32,9 @@ export async function exportToStore(
   const diffIds = images.all.flatMap(image => image.diffIds)
   let pushed: Descriptor | undefined
   for (const name of names) {
-    pushed = await pushLayout({ ...output, name, diffIds }, layers => layOut(images, output, layers), parts, signal)
-    if (isStored && parts.store.find(hostImage.id) !== undefined)
-      await parts.store.name(`${parseReference(name).repository}@${pushed.digest}`, hostImage.id)
+    pushed = await pushLayout({ ...output, name, diffIds }, layers => layOut(images, output, layers), deps, signal)
+    if (isStored && deps.store.find(hostImage.id) !== undefined)
+      await deps.store.name(`${parseReference(name).repository}@${pushed.digest}`, hostImage.id)
     step.reportDone(`pushing ${familiarKey(name)}`)
   }
   return imageAnswer(hostImage.id, names, pushed)
@@ -44,15 +44,15 @@ async function store(
   { id, config, origin }: BuiltImage,
   names: readonly string[],
   step: ProgressStep,
-  parts: StoreParts,
+  deps: StoreDeps,
 ): Promise<void> {
-  parts.keep(id)
-  if (parts.store.find(id) === undefined) await parts.store.add(config, origin, 'built')
-  else await parts.store.noteUse(id, 'built')
+  deps.keep(id)
+  if (deps.store.find(id) === undefined) await deps.store.add(config, origin, 'built')
+  else await deps.store.noteUse(id, 'built')
   step.reportDone(`writing image ${id}`)
   for (const name of names) {
     const colon = name.lastIndexOf(':')
-    await parts.images.tag(id, name.slice(0, colon), name.slice(colon + 1))
+    await deps.images.tag(id, name.slice(0, colon), name.slice(colon + 1))
     step.reportDone(`naming to ${name}`)
   }
 }

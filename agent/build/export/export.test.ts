@@ -9,7 +9,7 @@ import type { BuiltImage } from './built-images.ts'
 import { CacheExchange } from './cache/cache-exchange.ts'
 import { cacheImage, stepsIn } from './cache/cache-image.ts'
 import { clampTimes } from './clamp-times.ts'
-import type { ExportParts } from './export-parts.ts'
+import type { ExportDeps } from './export-parts.ts'
 import { layOut } from './image-layout.ts'
 import { readOutput, type ImageFormat } from './output.ts'
 
@@ -83,7 +83,7 @@ test('a layer that one cache cannot give comes from the next, or is a miss; all 
     return async () => void pins--
   }
   const store = { pin, layers: { get: async () => undefined } }
-  const parts = { store, progress: new BuildProgress('a', new FakeClock()) } as unknown as ExportParts
+  const deps = { store, progress: new BuildProgress('a', new FakeClock()) } as unknown as ExportDeps
   const exchangeOf = (...names: string[]) => {
     const open = async ({ name }: { name: string }) => {
       if (name === 'away') throw new Error('no answer')
@@ -91,7 +91,7 @@ test('a layer that one cache cannot give comes from the next, or is a miss; all 
       return [{ steps: new Map([[A, LAYER]]), fetch }]
     }
     const sources = names.map(name => ({ type: 'registry', name }) as const)
-    return new CacheExchange({ sources, keepsLayers: true, open }, parts, new AbortController().signal)
+    return new CacheExchange({ sources, keepsLayers: true, open }, deps, new AbortController().signal)
   }
   {
     await using broken = exchangeOf('away', 'damaged')

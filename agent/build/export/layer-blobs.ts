@@ -42,7 +42,7 @@ export interface PackedLayer {
   readonly compression: Compression['type']
 }
 
-type LayerParts = Pick<BuilderParts, 'store' | 'kernel'>
+type LayerDeps = Pick<BuilderParts, 'store' | 'kernel'>
 
 /** @param attrs checked against COMPRESSION_OPTIONS. @throws `bad-parameter` (invalid-argument) */
 export function readCompression(attrs: Readonly<Record<string, string>>): Compression {
@@ -57,7 +57,7 @@ export function readCompression(attrs: Readonly<Record<string, string>>): Compre
 export async function usesDefaultCompression(
   diffId: string,
   { type, level, isForced }: Compression,
-  { store }: LayerParts,
+  { store }: LayerDeps,
 ): Promise<boolean> {
   return (type === 'gzip' && level === undefined) || (!isForced && (await store.layers.compression(diffId)) === 'gzip')
 }
@@ -66,11 +66,11 @@ export async function usesDefaultCompression(
 export async function openLayer(
   diffId: string,
   compression: Compression,
-  parts: LayerParts,
+  deps: LayerDeps,
   signal: AbortSignal,
 ): Promise<CompressedLayer & PackedLayer> {
-  const { store, kernel } = parts
-  if (await usesDefaultCompression(diffId, compression, parts))
+  const { store, kernel } = deps
+  if (await usesDefaultCompression(diffId, compression, deps))
     return { ...(await compressedLayer(store.layers, diffId, signal)), compression: 'gzip' }
   const layer = await recompressedLayer(store.layers, diffId, { ...compression, processes: kernel.processes }, signal)
   return { ...layer, compression: compression.type }
@@ -80,7 +80,7 @@ export async function openLayer(
 export async function openLayers(
   diffIds: readonly string[],
   compression: Compression,
-  parts: LayerParts,
+  deps: LayerDeps,
   signal: AbortSignal,
 ): Promise<AsyncDisposable & { readonly packed: ReadonlyMap<string, PackedLayer>; readonly blobs: readonly Blob[] }> {
   const packed = new Map<string, CompressedLayer & PackedLayer>()
@@ -88,7 +88,7 @@ export async function openLayers(
     for (const layer of packed.values()) await layer[Symbol.asyncDispose]()
   }
   try {
-    for (const diffId of new Set(diffIds)) packed.set(diffId, await openLayer(diffId, compression, parts, signal))
+    for (const diffId of new Set(diffIds)) packed.set(diffId, await openLayer(diffId, compression, deps, signal))
   } catch (error) {
     await dispose()
     throw error

@@ -2,7 +2,7 @@ import { familiarKey, parseReference, splitRepository } from '../../../src/api/e
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { pushEach, pushFile, pushLayer, pushSmall, type PushSurroundings } from '../../engine/registry/push-image.ts'
 import { credentialsFor } from '../buildkit/session/credentials.ts'
-import type { ExportParts } from './export-parts.ts'
+import type { ExportDeps } from './export-parts.ts'
 import type { ImageLayout } from './image-layout.ts'
 import {
   usesDefaultCompression,
@@ -30,17 +30,17 @@ export interface PushTarget {
 export async function pushLayout(
   { name, diffIds, compression, isByDigest, isInsecure }: PushTarget,
   describe: (layers: ReadonlyMap<string, PackedLayer>) => ImageLayout,
-  parts: ExportParts,
+  deps: ExportDeps,
   signal: AbortSignal,
 ): Promise<Descriptor> {
   const reference = parseReference(name)
   const { domain } = splitRepository(reference.repository)
   try {
-    if (isInsecure) await checkInsecure(domain, parts, signal)
-    const registryAuth = await credentialsFor(parts.client, domain, signal)
-    return await parts.registry.writing(reference, registryAuth, signal, async push => {
+    if (isInsecure) await checkInsecure(domain, deps, signal)
+    const registryAuth = await credentialsFor(deps.client, domain, signal)
+    return await deps.registry.writing(reference, registryAuth, signal, async push => {
       const layers = await pushEach(diffIds, push, (diffId, layerPush) =>
-        pushPacked(diffId, compression, layerPush, parts),
+        pushPacked(diffId, compression, layerPush, deps),
       )
       const { top, manifests, blobs } = describe(layers)
       for (const { bytes } of blobs) await pushSmall(bytes, push)
@@ -62,17 +62,17 @@ async function pushPacked(
   diffId: string,
   compression: Compression,
   push: PushSurroundings,
-  parts: ExportParts,
+  deps: ExportDeps,
 ): Promise<PackedLayer> {
-  if (await usesDefaultCompression(diffId, compression, parts))
+  if (await usesDefaultCompression(diffId, compression, deps))
     return { ...(await pushLayer(diffId, push)), compression: 'gzip' }
-  await using layer = await openLayer(diffId, compression, parts, push.signal)
+  await using layer = await openLayer(diffId, compression, deps, push.signal)
   if (!(await push.client.hasBlob(layer.digest, push.signal))) await pushFile(layer, diffId, push)
   return layer
 }
 
 /** Only the daemon's configuration makes a registry insecure. @throws `not-supported` (not-implemented) */
-async function checkInsecure(domain: string, { registry }: ExportParts, signal: AbortSignal): Promise<void> {
+async function checkInsecure(domain: string, { registry }: ExportDeps, signal: AbortSignal): Promise<void> {
   if (await registry.isInsecure(domain, signal)) return
   throw new ShoalError(
     'not-implemented',

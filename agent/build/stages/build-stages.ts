@@ -11,7 +11,7 @@ import { SourceFolders } from './source-folders.ts'
 import { StagePlanner } from './stage-planner.ts'
 import { StageRunner } from './stage-runner.ts'
 
-export interface StagedBuildParts {
+export interface StagedBuildDeps {
   readonly session: BuildSession
   readonly args: BuildArguments
   readonly context: FolderSource
@@ -20,10 +20,10 @@ export interface StagedBuildParts {
 }
 
 /** Builds as BuildKit does: only the stages that the target needs, in parallel. @returns the id of an untagged image */
-export async function buildStages(dockerfile: DockerfileStages, parts: StagedBuildParts): Promise<string> {
-  const { args, context, solver, steps } = parts
+export async function buildStages(dockerfile: DockerfileStages, deps: StagedBuildDeps): Promise<string> {
+  const { args, context, solver, steps } = deps
   const failed = new AbortController()
-  const session = { ...parts.session, signal: AbortSignal.any([parts.session.signal, failed.signal]) }
+  const session = { ...deps.session, signal: AbortSignal.any([deps.session.signal, failed.signal]) }
   const { request, signal } = session
   const { architecture } = session.parts
   const abortAllOnFailure = <T>(work: Promise<T>): Promise<T> =>

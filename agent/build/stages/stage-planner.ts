@@ -18,7 +18,7 @@ import { SCRATCH, type FileStep, type StagePlan, type StageSteps } from './stage
 import { atLine } from './step-error.ts'
 import { targetPlatform } from './target-platform.ts'
 
-export interface PlannerParts {
+export interface PlannerDeps {
   readonly request: BuildRequest
   readonly args: BuildArguments
   /** The host's architecture. */
@@ -33,22 +33,22 @@ export interface PlannerParts {
  * paths that the client must send are known.
  */
 export class StagePlanner {
-  readonly #parts: PlannerParts
+  readonly #deps: PlannerDeps
   readonly #dockerfile: DockerfileStages
   readonly #stages: readonly DockerfileStage[]
   readonly #plans = new Map<DockerfileStage, Promise<StagePlan>>()
 
-  constructor(dockerfile: DockerfileStages, parts: PlannerParts) {
-    this.#parts = parts
+  constructor(dockerfile: DockerfileStages, deps: PlannerDeps) {
+    this.#deps = deps
     this.#dockerfile = dockerfile
-    this.#stages = withNamedContexts(dockerfile.stages, parts.request.contexts)
+    this.#stages = withNamedContexts(dockerfile.stages, deps.request.contexts)
   }
 
   /** @returns the target, and all stages that it needs, including itself */
   async plan(): Promise<{ readonly target: StagePlan; readonly all: readonly StagePlan[] }> {
-    const { args, request } = this.#parts
+    const { args, request } = this.#deps
     const wanted = targetStage(this.#stages, request.target)
-    args.setTarget(targetPlatform(request.platform, this.#parts.architecture), request.target || (wanted.name ?? ''))
+    args.setTarget(targetPlatform(request.platform, this.#deps.architecture), request.target || (wanted.name ?? ''))
     for (const { args: declared, line } of this.#dockerfile.globals)
       await atLine(line, () => args.declareGlobals(declared, this.#dockerfile.escape))
     // Plan all stages at once, so that their images are pulled in parallel.
@@ -77,12 +77,12 @@ export class StagePlanner {
     instructions: readonly Instruction[],
     label: string,
   ): Promise<StagePlan> {
-    const { request } = this.#parts
+    const { request } = this.#deps
     const { escape } = this.#dockerfile
     const { from } = within
-    const begun = await atLine(from.line, () => beginStage(base.stage, this.#parts.args.budget))
-    const args = this.#parts.args.forStage(base.args)
-    const { architecture = this.#parts.architecture } = base.platform
+    const begun = await atLine(from.line, () => beginStage(base.stage, this.#deps.args.budget))
+    const args = this.#deps.args.forStage(base.args)
+    const { architecture = this.#deps.architecture } = base.platform
     const steps: StageSteps['steps'][number][] = []
     let { stage } = begun
     for (const instruction of [
@@ -105,7 +105,7 @@ export class StagePlanner {
 
   async #baseOf(stage: DockerfileStage): Promise<StagePlan> {
     const { from, index } = stage
-    const { request, images } = this.#parts
+    const { request, images } = this.#deps
     const name = this.#expandGlobal(from.image)
     if (name === '') throw invalid(`base name (${from.image}) should not be blank`)
     const platform = from.platform === undefined ? request.platform : this.#expandGlobal(from.platform)
@@ -126,7 +126,7 @@ export class StagePlanner {
   /** @param platform '' for this machine's */
   #scratch(platform: string): StagePlan {
     if (platform === '') return SCRATCH
-    const { architecture, variant } = parsePlatform(platform, { os: 'linux', architecture: this.#parts.architecture })
+    const { architecture, variant } = parsePlatform(platform, { os: 'linux', architecture: this.#deps.architecture })
     return { ...SCRATCH, platform: { architecture, ...(variant === undefined ? {} : { variant }) } }
   }
 
@@ -134,14 +134,14 @@ export class StagePlanner {
     const sources = new Map<string | undefined, StagePlan | FolderSource>()
     for (const { from, paths } of inputs) {
       const source = await this.#sourceOf(from, within)
-      if ('open' in source) this.#parts.folders.want(source, paths)
+      if ('open' in source) this.#deps.folders.want(source, paths)
       sources.set(from, source)
     }
     return sources
   }
 
   async #sourceOf(from: string | undefined, within: DockerfileStage): Promise<StagePlan | FolderSource> {
-    const { request, context, images } = this.#parts
+    const { request, context, images } = this.#deps
     if (from === undefined || from === '') return context
     const named = findNamedContext(request.contexts, from, request.platform)
     if (named?.kind === 'folder') return named
@@ -157,7 +157,7 @@ export class StagePlanner {
   }
 
   #expandGlobal(word: string): string {
-    return expandWord(word, this.#parts.args.globals(), this.#dockerfile.escape)
+    return expandWord(word, this.#deps.args.globals(), this.#dockerfile.escape)
   }
 }
 

@@ -15,7 +15,7 @@ import { StepError } from './step-error.ts'
 /** Limit on a build's concurrent steps. Many wait for the network, so a small host runs more than it has CPUs. */
 const STEPS_AT_ONCE_MAX = Math.max(4, availableParallelism())
 
-export interface RunnerParts {
+export interface RunnerDeps {
   readonly session: BuildSession
   readonly solver: Solver
   readonly steps: BuildSteps
@@ -26,15 +26,15 @@ export interface RunnerParts {
 
 /** Runs the steps of planned stages. Dispose waits for them, and lets others remove their layers again. */
 export class StageRunner implements AsyncDisposable {
-  readonly #parts: RunnerParts
+  readonly #deps: RunnerDeps
   readonly #stages = new Map<StageSteps, Promise<StageFiles>>()
   /** Step results by key. Stages that begin with the same steps share them, even with --no-cache. */
   readonly #results = new Map<string, Promise<StepResult>>()
   readonly #limiter = new Limiter(STEPS_AT_ONCE_MAX)
   readonly #unpins: (() => Promise<void>)[] = []
 
-  constructor(parts: RunnerParts) {
-    this.#parts = parts
+  constructor(deps: RunnerDeps) {
+    this.#deps = deps
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -51,7 +51,7 @@ export class StageRunner implements AsyncDisposable {
   }
 
   async #runStage(stage: StageSteps): Promise<StageFiles> {
-    const { steps, session, dateMs } = this.#parts
+    const { steps, session, dateMs } = this.#deps
     const base = await this.filesOf(stage.base)
     const count = 1 + stage.steps.filter(step => 'operation' in step).length
     let number = 0
@@ -90,7 +90,7 @@ export class StageRunner implements AsyncDisposable {
       progress.end()
       return result
     } catch (cause) {
-      const error = this.#parts.session.signal.aborted ? cause : new StepError(cause, instruction.line)
+      const error = this.#deps.session.signal.aborted ? cause : new StepError(cause, instruction.line)
       progress.end(messageOf(error))
       throw error
     }
@@ -102,7 +102,7 @@ export class StageRunner implements AsyncDisposable {
     stage: StageSteps,
     progress: BuildStep,
   ): Promise<StepResult & { readonly key: string }> {
-    const { session, solver } = this.#parts
+    const { session, solver } = this.#deps
     const { signal, request } = session
     const { exchange } = request
     const stageSession = { ...session, request: { ...request, noCache: stage.noCache } }
@@ -141,11 +141,11 @@ export class StageRunner implements AsyncDisposable {
   async #sourceFiles(source: StagePlan | FolderSource | undefined): Promise<SourceFiles> {
     if (source === undefined) throw new Error('a step reads a source that is not among its inputs')
     if ('open' in source) {
-      const { root, index } = await this.#parts.folders.open(source)
+      const { root, index } = await this.#deps.folders.open(source)
       return { directories: [root], key: undefined, index }
     }
     const { tree } = await this.filesOf(source)
-    return { directories: directoriesOf(this.#parts.session.parts.store, tree.layers), key: tree.key }
+    return { directories: directoriesOf(this.#deps.session.parts.store, tree.layers), key: tree.key }
   }
 }
 

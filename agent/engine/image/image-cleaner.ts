@@ -3,7 +3,7 @@ import { hasCode } from '../../../src/base/errors.ts'
 import type { MarkKind } from './image-marks.ts'
 import type { ImageStore, StoredImage } from './image-store.ts'
 
-export interface ImageCleanerParts {
+export interface ImageCleanerDeps {
   readonly store: ImageStore
   /** Whether a container, running or not, or a build uses the image. */
   readonly isInUse: (imageId: string) => boolean
@@ -27,15 +27,15 @@ export interface CleanedImage {
 
 /** Frees disk space by removing images that can be pulled or built again. */
 export class ImageCleaner {
-  readonly #parts: ImageCleanerParts
+  readonly #deps: ImageCleanerDeps
 
-  constructor(parts: ImageCleanerParts) {
-    this.#parts = parts
+  constructor(deps: ImageCleanerDeps) {
+    this.#deps = deps
   }
 
   /** Removes images lazily, one per iteration, least recently used first. */
   async *clean(criteria: CleanupCriteria): AsyncIterable<CleanedImage> {
-    const { store } = this.#parts
+    const { store } = this.#deps
     const needed = new Set(criteria.needed.flatMap(ref => this.#idsOf(ref)))
     const usedMs = ({ id }: StoredImage): number => store.marks.get(id)?.usedMs ?? Infinity
     const isRemovable = (image: StoredImage): boolean => !needed.has(image.id) && this.#isUnused(image, criteria)
@@ -52,7 +52,7 @@ export class ImageCleaner {
   }
 
   #isUnused({ id }: StoredImage, { kind, unusedSinceMs }: CleanupCriteria): boolean {
-    const { store, isInUse } = this.#parts
+    const { store, isInUse } = this.#deps
     const mark = store.marks.get(id)
     if (mark?.kind !== kind || mark.usedMs >= unusedSinceMs) return false
     if (kind === 'cache' && store.namesOf(id).length > 0) return false
@@ -60,7 +60,7 @@ export class ImageCleaner {
   }
 
   async #remove(image: StoredImage, isRemovable: (image: StoredImage) => boolean): Promise<CleanedImage | undefined> {
-    const { store, onDeleted } = this.#parts
+    const { store, onDeleted } = this.#deps
     if (!isRemovable(image)) return undefined
     const [key] = [...store.namesOf(image.id), ...store.digestsOf(image.id)]
     const layers = await Promise.all(image.diffIds.map(diffId => store.layers.get(diffId)))
@@ -74,7 +74,7 @@ export class ImageCleaner {
   }
 
   #idsOf(ref: string): readonly string[] {
-    const { store } = this.#parts
+    const { store } = this.#deps
     try {
       return [store.find(ref)?.id ?? []].flat()
     } catch (error) {

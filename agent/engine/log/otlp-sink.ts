@@ -25,7 +25,7 @@ const RETRYABLE_STATUSES = [429, 502, 503, 504]
 const RESPONSE_BYTES_MAX = 64 * 1024
 const PROTOBUF = 'application/x-protobuf'
 
-export interface OtlpParts {
+export interface OtlpDeps {
   readonly container: string
   readonly hostname: string
   /** The text of `headersSecret`. */
@@ -43,11 +43,11 @@ interface OtlpResponse {
 }
 
 /** Reads the plan's files, but connects only with the first lines. @throws `invalid-log-option` */
-export async function openOtlp(plan: OtlpPlan, parts: OtlpParts): Promise<BatchSink> {
-  headersOf(plan, parts)
+export async function openOtlp(plan: OtlpPlan, deps: OtlpDeps): Promise<BatchSink> {
+  headersOf(plan, deps)
   const tls = plan.url.startsWith('https:') ? await tlsOptions(plan.tls) : {}
-  const agent = await agentFor(new URL(plan.url), parts.proxies ?? {}, { keepAlive: true, ...tls })
-  const resource = { 'host.name': parts.hostname, ...plan.resource }
+  const agent = await agentFor(new URL(plan.url), deps.proxies ?? {}, { keepAlive: true, ...tls })
+  const resource = { 'host.name': deps.hostname, ...plan.resource }
   return {
     async sendAll(messages, signal) {
       const bytes = encodeOtlpExport({
@@ -56,7 +56,7 @@ export async function openOtlp(plan: OtlpPlan, parts: OtlpParts): Promise<BatchS
         records: messages.map(recordOf),
       })
       const body = plan.isCompressed ? await promisify(gzip)(bytes) : bytes
-      checkResponse(await post(plan, parts, { agent, body }, signal), messages.length, parts)
+      checkResponse(await post(plan, deps, { agent, body }, signal), messages.length, deps)
     },
     [Symbol.asyncDispose]: async () => agent.destroy(),
   }
@@ -72,7 +72,7 @@ function recordOf({ atNs, line, stream, part }: LogMessage): OtlpRecord {
 }
 
 /** Reads the file anew, so that a token can be replaced while the container runs. */
-function headersOf({ headers, headersFile }: OtlpPlan, { secret }: OtlpParts): Headers {
+function headersOf({ headers, headersFile }: OtlpPlan, { secret }: OtlpDeps): Headers {
   const file = headersFile === '' ? '' : readOptionFile(headersFile, 'otlp-headers-file').toString()
   return { ...headers, ...parseHeaders(file, 'otlp-headers-file'), ...parseHeaders(secret, 'otlp-headers-secret') }
 }
@@ -80,13 +80,13 @@ function headersOf({ headers, headersFile }: OtlpPlan, { secret }: OtlpParts): H
 /** Follows no redirect, which would take the credentials elsewhere. @throws `log-send-failed` */
 async function post(
   plan: OtlpPlan,
-  parts: OtlpParts,
+  deps: OtlpDeps,
   { agent, body }: { readonly agent: Agent; readonly body: Uint8Array },
   signal: AbortSignal,
 ): Promise<OtlpResponse> {
   const headers = {
     'user-agent': `Shoal/${VERSION}`,
-    ...headersOf(plan, parts),
+    ...headersOf(plan, deps),
     'content-type': PROTOBUF,
     ...(plan.isCompressed ? { 'content-encoding': 'gzip' } : {}),
   }
@@ -96,7 +96,7 @@ async function post(
     headers,
     signal,
   })
-  const timer = parts.clock.after(plan.timeoutMs, () => sent.destroy(new Error('no answer within otlp-timeout')))
+  const timer = deps.clock.after(plan.timeoutMs, () => sent.destroy(new Error('no answer within otlp-timeout')))
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       sent.on('error', reject).once('response', resolve).end(body)
@@ -127,7 +127,7 @@ async function bodyOf(response: IncomingMessage): Promise<Buffer> {
 function checkResponse(
   { status, headers, body }: OtlpResponse,
   lines: number,
-  { container, clock, logger }: OtlpParts,
+  { container, clock, logger }: OtlpDeps,
 ): void {
   const refused = (count: number, reason: string): void =>
     logger.warn('an OTLP receiver refused lines; they are not sent again', { container, lines: count, reason })

@@ -15,7 +15,7 @@ import type { LocalVolumes } from './local-volumes.ts'
 /** The top-level entry of an archive that fills a volume. It becomes the volume's root, with its owner and mode. */
 const FILLED_ROOT = 'data'
 
-interface Parts {
+interface Deps {
   readonly volumes: LocalVolumes
   readonly trees: FileTrees
   readonly kernel: Pick<Kernel, 'processes' | 'mounts'>
@@ -29,11 +29,11 @@ interface OpenVolume extends AsyncDisposable {
 
 /** Copies files into and out of volumes without a container. Symbolic links in a volume cannot lead out of it. */
 export class VolumeArchives {
-  readonly #parts: Parts
+  readonly #deps: Deps
   #users = 0
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: Deps) {
+    this.#deps = deps
   }
 
   async stat(name: string, path: string): Promise<PathStat> {
@@ -48,7 +48,7 @@ export class VolumeArchives {
       const file = await find(volume, name, path, false)
       const stat = await statOf(volume, file, absolutePath(path))
       const top = file.name === '/' ? '.' : baseName(absolutePath(path))
-      const stream = this.#parts.trees.pack(file, { root: volume.root, name: top })
+      const stream = this.#deps.trees.pack(file, { root: volume.root, name: top })
       stream.once('close', () => void Promise.resolve(volume[Symbol.asyncDispose]()).catch(() => undefined))
       return { stat, stream }
     } catch (error) {
@@ -59,7 +59,7 @@ export class VolumeArchives {
 
   /** Extracts an archive into a folder of the volume, with the owners that the archive has. */
   async write(name: string, path: string, tar: Readable): Promise<void> {
-    const { trees, kernel } = this.#parts
+    const { trees, kernel } = this.#deps
     try {
       await using volume = await this.#open(name)
       await using folder = await find(volume, name, path, true)
@@ -80,7 +80,7 @@ export class VolumeArchives {
    * @throws ShoalError `volume-not-empty` (conflict)
    */
   async fill(name: string, labels: Readonly<Record<string, string>>, tar: Readable): Promise<void> {
-    const { volumes } = this.#parts
+    const { volumes } = this.#deps
     // Stage in an anonymous volume whose owner is not a container, so that the daemon's next start removes it after a
     // crash.
     const owner = `fill-${++this.#users}`
@@ -102,7 +102,7 @@ export class VolumeArchives {
   }
 
   async #open(name: string): Promise<OpenVolume> {
-    const { volumes } = this.#parts
+    const { volumes } = this.#deps
     const user = `archive-${++this.#users}`
     const path = await volumes.acquire(name, user)
     const release = async (): Promise<void> => void (await volumes.release(name, user))

@@ -8,7 +8,7 @@ import type { Upstream } from './dns-forwarder.ts'
 import { RESOLVER_ADDRESS, type DnsServer } from './dns-server.ts'
 import type { HostResolver } from './host-resolver.ts'
 
-export interface ContainerResolversParts {
+export interface ContainerResolversDeps {
   readonly dns: DnsServer
   readonly sandboxes: Sandboxes
   readonly overlays: Overlays
@@ -19,14 +19,14 @@ export interface ContainerResolversParts {
 
 /** Embedded resolvers of containers: which containers need one, its names, and the servers it forwards to. */
 export class ContainerResolvers implements AsyncDisposable {
-  readonly #parts: ContainerResolversParts
+  readonly #deps: ContainerResolversDeps
   readonly #names: ContainerNames
 
-  constructor(parts: ContainerResolversParts) {
-    this.#parts = parts
-    const overlayTable = (id: string): ReturnType<Overlays['previousTable']> => parts.overlays.get(id)?.table
+  constructor(deps: ContainerResolversDeps) {
+    this.#deps = deps
+    const overlayTable = (id: string): ReturnType<Overlays['previousTable']> => deps.overlays.get(id)?.table
     this.#names = new ContainerNames({
-      sandboxes: parts.sandboxes,
+      sandboxes: deps.sandboxes,
       overlayTable,
       isNameless: endpoint =>
         endpoint.isHidden || endpoint.networkName === 'bridge' || overlayTable(endpoint.networkId)?.ingress === true,
@@ -54,27 +54,27 @@ export class ContainerResolvers implements AsyncDisposable {
 
   /** Whether the container reaches the host's name servers only through the daemon (D-771). */
   asksByHost(record: SandboxRecord): boolean {
-    return record.endpoints.length > 0 && asksByHost(record.container, this.#parts.hostResolver(), hasIpv6(record))
+    return record.endpoints.length > 0 && asksByHost(record.container, this.#deps.hostResolver(), hasIpv6(record))
   }
 
   /** @param isAgain an earlier daemon's rules may still be in the namespace */
   async open(record: SandboxRecord, isAgain: boolean): Promise<void> {
-    if (!this.isNeeded(record) || this.#parts.dns.isOpen(record.netnsPath)) return
+    if (!this.isNeeded(record) || this.#deps.dns.isOpen(record.netnsPath)) return
     const view = { names: this.#names.of(record.container.id), upstreams: () => this.#upstreams(record) }
-    await this.#parts.dns.open(record.netnsPath, view, isAgain)
+    await this.#deps.dns.open(record.netnsPath, view, isAgain)
   }
 
   close(record: SandboxRecord): void {
-    this.#parts.dns.close(record.netnsPath)
+    this.#deps.dns.close(record.netnsPath)
   }
 
   /** nftables rules in the namespace that redirect port 53 to the resolver; undefined if there are none. */
   rules(record: SandboxRecord): string | undefined {
-    return this.#parts.dns.rules(record.netnsPath)
+    return this.#deps.dns.rules(record.netnsPath)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#parts.dns[Symbol.asyncDispose]()
+    await this.#deps.dns[Symbol.asyncDispose]()
   }
 
   /**
@@ -84,12 +84,12 @@ export class ContainerResolvers implements AsyncDisposable {
   #upstreams({ container, netnsPath }: SandboxRecord): readonly Upstream[] {
     if (container.dns.length > 0)
       return container.dns.filter(ip => ip !== RESOLVER_ADDRESS).map(server => ({ server, netns: netnsPath }))
-    return this.#hasExternalAccess(container.id) ? this.#parts.hostResolver().upstreams.map(server => ({ server })) : []
+    return this.#hasExternalAccess(container.id) ? this.#deps.hostResolver().upstreams.map(server => ({ server })) : []
   }
 
   /** Containers on internal networks only must not reach external DNS either, as in dockerd since 26.0. */
   #hasExternalAccess(containerId: string): boolean {
-    const endpoints = this.#parts.sandboxes.get(containerId)?.endpoints ?? []
-    return endpoints.some(({ networkId }) => !this.#parts.isInternal(networkId))
+    const endpoints = this.#deps.sandboxes.get(containerId)?.endpoints ?? []
+    return endpoints.some(({ networkId }) => !this.#deps.isInternal(networkId))
   }
 }

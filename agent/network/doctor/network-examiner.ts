@@ -38,7 +38,7 @@ const NAME_ATTEMPTS = 2
 
 type WithLock = <T>(work: () => Promise<T>) => Promise<T>
 
-export interface NetworkExaminerParts {
+export interface NetworkExaminerDeps {
   readonly kernel: NetworkKernel
   readonly overlays: Overlays
   readonly attachments: ContainerAttachments
@@ -54,11 +54,11 @@ export interface NetworkExaminerParts {
  * daemon wrote, and sends test packets to other nodes.
  */
 export class NetworkExaminer {
-  readonly #parts: NetworkExaminerParts
+  readonly #deps: NetworkExaminerDeps
   #examinations = 0
 
-  constructor(parts: NetworkExaminerParts) {
-    this.#parts = parts
+  constructor(deps: NetworkExaminerDeps) {
+    this.#deps = deps
   }
 
   /** @param withLock runs a function while no other change of networks is in progress */
@@ -67,9 +67,9 @@ export class NetworkExaminer {
     withLock: WithLock,
     signal: AbortSignal,
   ): Promise<NetworkExamination> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const known = Networks.flatMap(requested => {
-      const network = this.#parts.overlays.get(requested.ID ?? '')
+      const network = this.#deps.overlays.get(requested.ID ?? '')
       return network === undefined ? [] : [{ wish: requested, network }]
     })
     const [compared, paths, dnsFaults, managers] = await Promise.all([
@@ -101,9 +101,9 @@ export class NetworkExaminer {
     withLock: WithLock,
     signal: AbortSignal,
   ): Promise<readonly NetworkPaths[]> {
-    const isThere = async (): Promise<boolean> => this.#parts.overlays.get(network.id) === network
+    const isThere = async (): Promise<boolean> => this.#deps.overlays.get(network.id) === network
     try {
-      const paths = await networkPaths(this.#parts, network, requested, signal)
+      const paths = await networkPaths(this.#deps, network, requested, signal)
       return (await isThere()) ? paths : []
     } catch (error) {
       if (await withLock(isThere)) throw error
@@ -112,7 +112,7 @@ export class NetworkExaminer {
   }
 
   #containers({ id }: OverlayNetwork): readonly string[] {
-    return this.#parts.attachments.members(id).map(({ container }) => container.id)
+    return this.#deps.attachments.members(id).map(({ container }) => container.id)
   }
 
   /**
@@ -123,7 +123,7 @@ export class NetworkExaminer {
     networks: readonly { readonly network: OverlayNetwork; readonly containers: readonly string[] }[],
     withLock: WithLock,
   ): Promise<readonly NetworkFault[]> {
-    const { kernel, firewall, attachments, overlays, netnsFolder } = this.#parts
+    const { kernel, firewall, attachments, overlays, netnsFolder } = this.#deps
     using rules = new KernelRules(kernel, join(netnsFolder, `examined-${this.#examinations++}`))
     const faults = [...(await withLock(() => hostFaults(kernel, firewall, rules)))]
     for (const { network, containers } of networks) {
@@ -154,7 +154,7 @@ export class NetworkExaminer {
     withLock: WithLock,
     signal: AbortSignal,
   ): Promise<readonly NetworkFault[]> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     // The managers' newest table may still be on its way.
     const old = (): readonly string[] =>
       network.table.revision > Version ? [] : staleServices(network.table, Services)
@@ -166,14 +166,14 @@ export class NetworkExaminer {
 
   /** Reports only DNS faults that persist on retry: containers and names may change during a query. */
   async #nameFaults(network: OverlayNetwork, id: string, withLock: WithLock): Promise<readonly NetworkFault[]> {
-    const { attachments, kernel } = this.#parts
+    const { attachments, kernel } = this.#deps
     let faults: readonly NetworkFault[] = []
     for (let attempts = 0; ; attempts++) {
       const container = attachments.members(network.id).find(member => member.container.id === id)?.container
       const state = attachments.state(id)
       if (container === undefined || state === undefined || !kernel.netns.exists(state.netns)) return []
       if (attempts === NAME_ATTEMPTS) return faults
-      faults = await nameFaults(this.#parts, network, container, state)
+      faults = await nameFaults(this.#deps, network, container, state)
       if (faults.length === 0) return []
       await withLock(async () => {})
     }
@@ -183,18 +183,18 @@ export class NetworkExaminer {
     const closed = await Promise.all(
       addresses.map(async Address => {
         const { host, port } = splitAddress(Address)
-        const Reason = await probePort(host, port, this.#parts.clock)
+        const Reason = await probePort(host, port, this.#deps.clock)
         return Reason === 'open' ? [] : [{ Address, Reason }]
       }),
     )
     const hostOf = ({ Address }: { readonly Address: string }): string => splitAddress(Address).host
-    const up = await hostsUp(this.#parts, closed.flat().map(hostOf), signal)
+    const up = await hostsUp(this.#deps, closed.flat().map(hostOf), signal)
     return closed.flat().map(each => ({ ...each, IsHostUp: up.has(hostOf(each)) }))
   }
 
   /** Lists dropping chains; needed only if packets are lost. */
   async #findDrops(): Promise<readonly FirewallDrop[]> {
-    const { kernel, overlays, logger } = this.#parts
+    const { kernel, overlays, logger } = this.#deps
     const tunnelPorts = new Set(
       overlays
         .all()

@@ -5,22 +5,22 @@ import { addressesIn } from '../dns/all-addresses.ts'
 import { isolationOf } from '../overlay/isolation.ts'
 import { fittingMtu } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
-import { probePaths, SMALL_BYTES, type ProbeParts } from './probe-paths.ts'
+import { probePaths, SMALL_BYTES, type ProbeDeps } from './probe-paths.ts'
 import { probeClosedPort } from './probe-ports.ts'
 
 /** Number of nodes to test if the request names none. */
 const CHOSEN_MAX = 8
 
-type Parts = ProbeParts & { readonly kernel: Pick<NetworkKernel, 'netns' | 'sockets'> }
+type Deps = ProbeDeps & { readonly kernel: Pick<NetworkKernel, 'netns' | 'sockets'> }
 
 /** Tests which nodes this one reaches on a network. Only addresses in the network's table are contacted. */
 export async function networkPaths(
-  parts: Parts,
+  deps: Deps,
   { sandboxPath: netns, table, id: ID }: OverlayNetwork,
   { Nodes, Tasks = [] }: ExaminedNetwork,
   signal: AbortSignal,
 ): Promise<readonly NetworkPaths[]> {
-  const { kernel, clock } = parts
+  const { kernel, clock } = deps
   if (!kernel.netns.exists(netns)) return []
   const hosts = new Map(
     table.nodes.flatMap(node => {
@@ -36,7 +36,7 @@ export async function networkPaths(
   )
   const before = kernel.netns.wrongChecksums(netns)
   const { lost, heard } = await probePaths(
-    parts,
+    deps,
     netns,
     {
       addresses: [...nodes, ...tasks],
@@ -46,7 +46,7 @@ export async function networkPaths(
   )
   const gone = lost.filter(({ Kind }) => Kind === 'all').map(({ Address }) => Address)
   const up = await hostsUp(
-    parts,
+    deps,
     gone.flatMap(address => hosts.get(address) ?? []),
     signal,
   )
@@ -75,12 +75,12 @@ export async function networkPaths(
 
 /** Tests which hosts answer outside the tunnel. */
 export async function hostsUp(
-  parts: ProbeParts,
+  deps: ProbeDeps,
   hosts: readonly string[],
   signal: AbortSignal,
 ): Promise<ReadonlySet<string>> {
   const addresses = [...new Set(hosts)]
   if (addresses.length === 0) return new Set()
-  const { lost } = await probePaths(parts, undefined, { addresses, fullBytes: SMALL_BYTES }, signal)
+  const { lost } = await probePaths(deps, undefined, { addresses, fullBytes: SMALL_BYTES }, signal)
   return new Set(addresses.filter(host => !lost.some(({ Address }) => Address === host)))
 }

@@ -16,7 +16,7 @@ const SIZES_MS = 300
 const BURST = 32
 const BURST_PAUSE_MS = 5
 
-export interface ProbeParts {
+export interface ProbeDeps {
   readonly kernel: Pick<NetworkKernel, 'echoes'>
   readonly clock: Clock
   readonly random: Random
@@ -33,7 +33,7 @@ export interface Probed {
  * @param options.fullBytes size of a full-size packet
  */
 export async function probePaths(
-  { kernel, clock, random }: ProbeParts,
+  { kernel, clock, random }: ProbeDeps,
   netns: NetnsPath,
   options: { readonly addresses: readonly string[]; readonly fullBytes: number },
   signal: AbortSignal,

@@ -33,7 +33,7 @@ const RETURN = rpcMethod<ClientReturnRequest, unknown>(
   'ReturnResultResponse',
 )
 
-export interface SolveParts {
+export interface SolveDeps {
   readonly client: SocketClient
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -52,7 +52,7 @@ export interface SolveResult {
  * @throws `peer-call-failed`, see `failureOf`
  */
 export async function solve(
-  { client, clock, signal }: SolveParts,
+  { client, clock, signal }: SolveDeps,
   request: Draft<ControlSolveRequest> & { readonly ref: string },
   frontend: Pick<ClientSolveRequest, 'frontend' | 'frontendOpt'>,
   onStatus: (status: BuildStatus) => void,

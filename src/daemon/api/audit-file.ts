@@ -10,7 +10,7 @@ export const FILE_BYTES_MAX = 2 * 2 ** 20
 /** Entries within this interval are written together, because a write costs more than a short request. */
 const BATCH_MS = 100
 
-interface AuditFileParts {
+interface AuditFileDeps {
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -18,7 +18,7 @@ interface AuditFileParts {
 /** Audit entries as JSON lines. Requests never wait for the disk. */
 export class AuditFile implements AsyncDisposable {
   readonly #path: string
-  readonly #parts: AuditFileParts
+  readonly #deps: AuditFileDeps
   readonly #closing = new AbortController()
   readonly #entries: AuditEntry[]
   #pending: AuditEntry[] = []
@@ -26,16 +26,16 @@ export class AuditFile implements AsyncDisposable {
   #file: { readonly handle: FileHandle; bytes: number } | undefined
   #hasFailed = false
 
-  private constructor(path: string, parts: AuditFileParts, entries: AuditEntry[]) {
+  private constructor(path: string, deps: AuditFileDeps, entries: AuditEntry[]) {
     this.#path = path
-    this.#parts = parts
+    this.#deps = deps
     this.#entries = entries
   }
 
-  static async open(path: string, parts: AuditFileParts): Promise<AuditFile> {
+  static async open(path: string, deps: AuditFileDeps): Promise<AuditFile> {
     const newer = await readEntries(path)
     const older = newer.length < ENTRIES_MAX ? await readEntries(`${path}.1`) : []
-    return new AuditFile(path, parts, [...older, ...newer].slice(-ENTRIES_MAX))
+    return new AuditFile(path, deps, [...older, ...newer].slice(-ENTRIES_MAX))
   }
 
   /** Oldest first. */
@@ -58,14 +58,14 @@ export class AuditFile implements AsyncDisposable {
   /** Never rejects: a full disk must not stop the API, which is needed to make room. */
   async #writePending(): Promise<void> {
     while (this.#pending.length > 0) {
-      await this.#parts.clock.sleep(BATCH_MS, this.#closing.signal).catch(() => undefined)
+      await this.#deps.clock.sleep(BATCH_MS, this.#closing.signal).catch(() => undefined)
       const text = this.#pending.map(entry => `${JSON.stringify(entry)}\n`).join('')
       this.#pending = []
       try {
         await this.#write(text)
         this.#hasFailed = false
       } catch (err) {
-        if (!this.#hasFailed) this.#parts.logger.error('the audit log cannot be written', { path: this.#path, err })
+        if (!this.#hasFailed) this.#deps.logger.error('the audit log cannot be written', { path: this.#path, err })
         this.#hasFailed = true
         await this.#close()
       }

@@ -13,7 +13,7 @@ const TEXT_LENGTH_MAX = 128
 
 type Files = Readonly<Record<AuditKind, AuditFile>>
 
-export interface AuditLogParts {
+export interface AuditLogDeps {
   readonly folder: string
   readonly hostname: string
   readonly clock: Clock
@@ -25,27 +25,27 @@ export interface AuditLogParts {
  * requests cannot push out the entries of a higher role.
  */
 export class AuditLog implements AuditBackend, AsyncDisposable {
-  readonly #parts: AuditLogParts
+  readonly #deps: AuditLogDeps
   readonly #files: Files
   readonly #readers = new Set<Channel<EventMessage>>()
 
-  private constructor(parts: AuditLogParts, files: Files) {
-    this.#parts = parts
+  private constructor(deps: AuditLogDeps, files: Files) {
+    this.#deps = deps
     this.#files = files
   }
 
-  static async open(parts: AuditLogParts): Promise<AuditLog> {
-    const { folder, logger } = parts
+  static async open(deps: AuditLogDeps): Promise<AuditLog> {
+    const { folder, logger } = deps
     await mkdir(folder, { recursive: true, mode: 0o700 }).catch((err: unknown) => {
       logger.error('the audit log cannot be written', { path: folder, err })
     })
-    const file = (name: string): Promise<AuditFile> => AuditFile.open(join(folder, `${name}.jsonl`), parts)
+    const file = (name: string): Promise<AuditFile> => AuditFile.open(join(folder, `${name}.jsonl`), deps)
     const files = { admin: await file('admin'), operator: await file('operator'), other: await file('other') }
-    return new AuditLog(parts, files)
+    return new AuditLog(deps, files)
   }
 
   readonly record = ({ Who, Role, Via, Action, Object, Status }: Omit<AuditEntry, 'Time'>): void => {
-    const { clock, hostname } = this.#parts
+    const { clock, hostname } = this.#deps
     const Time = new Date(clock.nowMs()).toISOString()
     const entry = {
       Time,

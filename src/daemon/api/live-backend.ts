@@ -14,7 +14,7 @@ import type { Agent } from '../../../agent/agent.ts'
 
 export type OwnAgent = Pick<Agent, 'state' | 'tasks' | 'followLogs'>
 
-export interface LiveBackendParts {
+export interface LiveBackendDeps {
   readonly info: () => Omit<LiveInfo, 'nowMs'>
   /** Throws when this host has no manager. */
   readonly manager: () => RpcClient
@@ -24,7 +24,7 @@ export interface LiveBackendParts {
 }
 
 /** Rows and logs for the dashboard: from this host's manager, or on a worker from its agent. */
-export function createLiveBackend({ info, manager, agent, clock }: LiveBackendParts): LiveBackend {
+export function createLiveBackend({ info, manager, agent, clock }: LiveBackendDeps): LiveBackend {
   const ownAgent = (): OwnAgent => {
     const found = agent()
     if (found === undefined) throw swarmStateError('inactive')

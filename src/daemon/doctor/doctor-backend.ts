@@ -1,13 +1,13 @@
 import type { NetworkDoctorBackend } from '../../http/routes/network-doctor.ts'
 import { requireMethod } from '../../http/server/not-supported.ts'
-import type { NetworkDoctorParts } from './network-doctor.ts'
+import type { NetworkDoctorDeps } from './network-doctor.ts'
 import type { Networks } from '../../../agent/network/networks.ts'
 
 /** Loads the network doctor on demand. */
 export function createDoctorBackend({
   networks,
   ...parts
-}: Omit<NetworkDoctorParts, 'examine' | 'networkIds'> & { readonly networks: Networks }): NetworkDoctorBackend {
+}: Omit<NetworkDoctorDeps, 'examine' | 'networkIds'> & { readonly networks: Networks }): NetworkDoctorBackend {
   return {
     diagnose: async (target, signal) => {
       const { NetworkDoctor } = await import('./network-doctor.ts')

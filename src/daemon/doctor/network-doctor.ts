@@ -37,7 +37,7 @@ const VXLAN_BYTES = 50
 const WIREGUARD_PORT = 4788
 const WIREGUARD_BYTES = 80
 
-export interface NetworkDoctorParts {
+export interface NetworkDoctorDeps {
   readonly control: Pick<ControlBackend, 'get' | 'list'>
   readonly taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>
   /** Runs the network checks of this host. */
@@ -55,10 +55,10 @@ type Answer =
 
 /** Runs network checks on all nodes, and analyses their results. */
 export class NetworkDoctor implements NetworkDoctorBackend {
-  readonly #parts: NetworkDoctorParts
+  readonly #deps: NetworkDoctorDeps
 
-  constructor(parts: NetworkDoctorParts) {
-    this.#parts = parts
+  constructor(deps: NetworkDoctorDeps) {
+    this.#deps = deps
   }
 
   async diagnose(target: string, signal: AbortSignal): Promise<NetworkDiagnosis> {
@@ -114,7 +114,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
 
   /** Diagnosis without the managers, from this host's checks alone. */
   async #diagnoseLocally(error: unknown, signal: AbortSignal): Promise<NetworkDiagnosis> {
-    const { examine, networkIds, hostname } = this.#parts
+    const { examine, networkIds, hostname } = this.#deps
     const ids = networkIds()
     const examination = await examine({ Networks: ids.map(ID => ({ ID })) }, signal)
     const isWorker = hasCode(error, 'swarm-worker')
@@ -138,13 +138,13 @@ export class NetworkDoctor implements NetworkDoctorBackend {
 
   /** Waits for nodes to reconnect. Right after an election, healthy nodes would be reported as missing. */
   async #awaitNodes(signal: AbortSignal): Promise<void> {
-    const { control, clock } = this.#parts
+    const { control, clock } = this.#deps
     const areBack = async (): Promise<boolean> => !(await control.list('node', {}, signal)).some(isReconnecting)
     await poll(areBack, { clock, signal, intervalMs: NODES_POLL_MS, timeoutMs: RECONNECT_MS })
   }
 
   async #objects(signal: AbortSignal): Promise<ClusterObjects> {
-    const { control } = this.#parts
+    const { control } = this.#deps
     const [nodes, networks, services, tasks, [cluster]] = await Promise.all([
       control.list('node', {}, signal),
       control.list('network', {}, signal),
@@ -162,7 +162,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     { networks, tasks }: ClusterObjects,
     signal: AbortSignal,
   ): Promise<readonly Network[]> {
-    const { control } = this.#parts
+    const { control } = this.#deps
     const network = await orMissing(control.get('network', target, signal))
     if (network !== undefined) return [network]
     const service = await orMissing(control.get('service', target, signal))
@@ -176,7 +176,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
   }
 
   async #ask(node: Node, request: NetworkExaminationRequest, signal: AbortSignal): Promise<Answer> {
-    const { clock, examine } = this.#parts
+    const { clock, examine } = this.#deps
     const limit = new AbortController()
     const abortAfter = (ms: number): Timer =>
       clock.after(ms, () =>
@@ -186,10 +186,10 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     const either = AbortSignal.any([signal, limit.signal])
     try {
       // This host runs its checks even without a leader.
-      const isHere = this.#parts.taskAccess.self()?.nodeId === node.id
+      const isHere = this.#deps.taskAccess.self()?.nodeId === node.id
       const place = isHere
         ? undefined
-        : await abortable(this.#parts.taskAccess.find({ nodeId: node.id }, either), either)
+        : await abortable(this.#deps.taskAccess.find({ nodeId: node.id }, either), either)
       timer.cancel()
       timer = abortAfter(RESPONSE_TIMEOUT_MS)
       const examination =

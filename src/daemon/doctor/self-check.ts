@@ -13,7 +13,7 @@ const CHECKS_MIN = 3
 /** Interval for checking a persistent fault again. */
 const RECHECK_MS = 60_000
 
-export interface SelfCheckParts {
+export interface SelfCheckDeps {
   readonly networks: Pick<Networks, 'examine' | 'overlayRevisions'>
   readonly hostname: string
   readonly clock: Clock
@@ -22,12 +22,12 @@ export interface SelfCheckParts {
 
 /** Checks connectivity to the other nodes after this node has joined, or its daemon has started. */
 export class SelfCheck implements AsyncDisposable {
-  readonly #parts: SelfCheckParts
+  readonly #deps: SelfCheckDeps
   #group: TaskGroup | undefined
   #findings: readonly NetworkFinding[] = []
 
-  constructor(parts: SelfCheckParts) {
-    this.#parts = parts
+  constructor(deps: SelfCheckDeps) {
+    this.#deps = deps
   }
 
   /** For `docker info`. */
@@ -42,7 +42,7 @@ export class SelfCheck implements AsyncDisposable {
    * @param managers IP:port of the other managers
    */
   start(managers: () => readonly string[]): void {
-    this.#group = new TaskGroup(this.#parts.logger)
+    this.#group = new TaskGroup(this.#deps.logger)
     this.#group.run('look at the way to other nodes', signal => this.#run(managers, signal))
   }
 
@@ -53,10 +53,10 @@ export class SelfCheck implements AsyncDisposable {
   }
 
   async #run(managers: () => readonly string[], signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts
+    const { clock, logger } = this.#deps
     for (let checks = 1; ; checks++) {
       await clock.sleep(checks <= CHECKS_MIN ? SETTLE_MS : RECHECK_MS, signal)
-      const networks = [...this.#parts.networks.overlayRevisions().keys()]
+      const networks = [...this.#deps.networks.overlayRevisions().keys()]
       const findings = await this.#check(
         { Networks: networks.map(ID => ({ ID })), Managers: managers(), IsBrief: true },
         signal,
@@ -78,7 +78,7 @@ export class SelfCheck implements AsyncDisposable {
   }
 
   async #check(request: NetworkExaminationRequest, signal: AbortSignal): Promise<readonly NetworkFinding[]> {
-    const { networks, hostname, logger } = this.#parts
+    const { networks, hostname, logger } = this.#deps
     const examining = networks.examine?.(request, signal)
     if (examining === undefined) return []
     try {

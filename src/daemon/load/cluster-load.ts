@@ -19,7 +19,7 @@ const CACHE_MS = 60_000
 /** Interval for resending histories longer than an hour. They hold averages, so new samples cannot be appended. */
 const REFRESH_MS = LOAD_RANGES['24h'].stepMs
 
-export interface ClusterLoadParts {
+export interface ClusterLoadDeps {
   readonly sampler: Pick<LoadSampler, 'latest' | 'history'>
   /** `nodeId` is empty outside a cluster. */
   readonly self: () => { readonly nodeId: string; readonly isManager: boolean }
@@ -33,21 +33,21 @@ type Send = (message: LoadMessage) => void
 
 /** Serves resource usage: the cluster's on a manager, otherwise this host's (docs/architecture/monitoring.md). */
 export class ClusterLoad implements LoadBackend {
-  readonly #parts: ClusterLoadParts
+  readonly #deps: ClusterLoadDeps
   readonly #survey: NodeSurvey
   readonly #cache = new Map<
     `${LoadRange} ${LoadKey}`,
     { readonly atMs: number; readonly samples: readonly LoadSample[] }
   >()
 
-  constructor(parts: ClusterLoadParts) {
-    this.#parts = parts
+  constructor(deps: ClusterLoadDeps) {
+    this.#deps = deps
     this.#survey = new NodeSurvey(
       async (nodeId, question, signal) =>
-        nodeId === parts.self().nodeId
-          ? parts.sampler.history(question.keys, question.range)
-          : parts.askNode(nodeId, question, signal),
-      parts.clock,
+        nodeId === deps.self().nodeId
+          ? deps.sampler.history(question.keys, question.range)
+          : deps.askNode(nodeId, question, signal),
+      deps.clock,
     )
   }
 
@@ -84,7 +84,7 @@ export class ClusterLoad implements LoadBackend {
   }
 
   async #follow(keys: readonly LoadKey[], send: Send, signal: AbortSignal): Promise<void> {
-    const { self, readLeader, clock } = this.#parts
+    const { self, readLeader, clock } = this.#deps
     for (let isFirst = true; ; isFirst = false) {
       // Without a leader, or with an older one, only this host's own load is sent.
       const read = self().isManager ? await readLeader(keys, signal).catch(() => undefined) : undefined
@@ -97,7 +97,7 @@ export class ClusterLoad implements LoadBackend {
 
   /** This host's latest load. A manager omits keys that are summed over nodes, of which it has only a share. */
   #own(keys: readonly LoadKey[]): readonly KeyLoad[] {
-    const [{ nodeId, isManager }, { latest }] = [this.#parts.self(), this.#parts.sampler]
+    const [{ nodeId, isManager }, { latest }] = [this.#deps.self(), this.#deps.sampler]
     if (latest === undefined) return []
     return selectLoad([[nodeId, latest]], isManager ? keys.filter(key => !isSumKey(key)) : keys)
   }
@@ -119,12 +119,12 @@ export class ClusterLoad implements LoadBackend {
     for (;;) {
       await this.#sendHistory(key, range, send, signal)
       if (range === '1h') return
-      await this.#parts.clock.sleep(REFRESH_MS, signal)
+      await this.#deps.clock.sleep(REFRESH_MS, signal)
     }
   }
 
   async #sendHistory(key: LoadKey, range: LoadRange, send: Send, signal: AbortSignal): Promise<void> {
-    const { clock, self } = this.#parts
+    const { clock, self } = this.#deps
     for (const [other, { atMs }] of this.#cache) if (clock.monotonicMs() - atMs > CACHE_MS) this.#cache.delete(other)
     const cached = this.#cache.get(`${range} ${key}`)
     if (cached !== undefined) return send({ history: { [key]: cached.samples } })
@@ -149,7 +149,7 @@ export class ClusterLoad implements LoadBackend {
 
   /** Sends the leader's last samples of a node that does not answer. */
   async #sendRecent(key: LoadKey, send: Send, signal: AbortSignal): Promise<void> {
-    const read = await this.#parts.readLeader([key.replace('node:', RECENT_KEY_PREFIX)], signal).catch(() => undefined)
+    const read = await this.#deps.readLeader([key.replace('node:', RECENT_KEY_PREFIX)], signal).catch(() => undefined)
     const samples = (read?.recent ?? []).map(({ atMs, microCpus, memoryBytes, diskPermille }) =>
       loadSample(atMs, microCpus / 1e6, memoryBytes, diskPermille / 1000),
     )
@@ -158,7 +158,7 @@ export class ClusterLoad implements LoadBackend {
 
   /** The nodes that may have samples of a key. */
   async #nodesOf(key: LoadKey, range: LoadRange, signal: AbortSignal): Promise<readonly string[]> {
-    const { control } = this.#parts
+    const { control } = this.#deps
     const id = key.slice(key.indexOf(':') + 1)
     if (key.startsWith('node:')) return [id]
     if (key.startsWith('task:')) {
@@ -174,12 +174,12 @@ export class ClusterLoad implements LoadBackend {
   }
 
   async #readyNodes(signal: AbortSignal): Promise<readonly string[]> {
-    const nodes = await this.#parts.control.list('node', {}, signal)
+    const nodes = await this.#deps.control.list('node', {}, signal)
     return nodes.filter(({ status }) => status?.state === 'ready').map(({ id }) => id)
   }
 
   #latestOf(loads: readonly KeyLoad[]): Readonly<Record<LoadKey, LoadSample>> {
-    const nowMs = this.#parts.clock.nowMs()
+    const nowMs = this.#deps.clock.nowMs()
     return Object.fromEntries(
       loads.map(({ key, microCpus, memoryBytes, diskPermille: disk }) => [
         key,

@@ -8,7 +8,7 @@ import type { LoadBackend } from '../../http/live/load-backend.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { queryNodeLoad } from './ask-node.ts'
-import { ClusterLoad, type ClusterLoadParts } from './cluster-load.ts'
+import { ClusterLoad, type ClusterLoadDeps } from './cluster-load.ts'
 import { diskShare, hostUsage } from './host-usage.ts'
 import { KeptLoad } from './kept-load.ts'
 import { LoadSampler } from './load-sampler.ts'
@@ -41,10 +41,10 @@ export function createLoadSampler(
 export function createLoadBackend(
   swarm: Pick<SwarmNode, 'state' | 'ownManager' | 'manager'>,
   taskAccess: TaskAccessBackend,
-  parts: Pick<ClusterLoadParts, 'sampler' | 'control' | 'clock'>,
+  deps: Pick<ClusterLoadDeps, 'sampler' | 'control' | 'clock'>,
 ): LoadBackend {
   return new ClusterLoad({
-    ...parts,
+    ...deps,
     self: () => ({ nodeId: swarm.state?.nodeId ?? '', isManager: swarm.ownManager !== undefined }),
     readLeader: async (keys, signal) =>
       swarm.manager().unary(LOAD_RPC.read, { keys }, { signal, timeoutMs: READ_TIMEOUT_MS }),

@@ -12,7 +12,7 @@ import { RingFile } from './ring-file.ts'
 /** Samples are added up in memory for this long, and then written. */
 const WRITE_MS = LOAD_RANGES['24h'].stepMs
 
-export interface KeptLoadParts {
+export interface KeptLoadDeps {
   readonly folder: string
   readonly clock: Pick<Clock, 'nowMs'>
   readonly logger: Logger
@@ -24,7 +24,7 @@ interface Mean extends Usage {
 
 /** The load of this host and of its services for 14 days, in two ring files (docs/architecture/monitoring.md). */
 export class KeptLoad implements AsyncDisposable {
-  readonly #parts: KeptLoadParts
+  readonly #deps: KeptLoadDeps
   readonly #day: RingFile
   readonly #fortnight: RingFile
   /** Serializes reads and writes, so that a reader sees each sample once: in a file or in memory. */
@@ -35,15 +35,15 @@ export class KeptLoad implements AsyncDisposable {
   #isWriting = false
   #isFailing = false
 
-  constructor(parts: KeptLoadParts) {
-    this.#parts = parts
-    this.#day = new RingFile(join(parts.folder, 'day.ring'), LOAD_RANGES['24h'])
-    this.#fortnight = new RingFile(join(parts.folder, 'fortnight.ring'), LOAD_RANGES['14d'])
+  constructor(deps: KeptLoadDeps) {
+    this.#deps = deps
+    this.#day = new RingFile(join(deps.folder, 'day.ring'), LOAD_RANGES['24h'])
+    this.#fortnight = new RingFile(join(deps.folder, 'fortnight.ring'), LOAD_RANGES['14d'])
   }
 
   /** Never waits for the disk. */
   add({ microCpus, memoryBytes, diskPermille, tasks }: NodeLoad): void {
-    const step = Math.floor(this.#parts.clock.nowMs() / WRITE_MS)
+    const step = Math.floor(this.#deps.clock.nowMs() / WRITE_MS)
     if (this.#pending?.step !== step) {
       // While a disk hangs, steps are dropped and do not pile up.
       if (!this.#isWriting) void this.#write()
@@ -66,7 +66,7 @@ export class KeptLoad implements AsyncDisposable {
   async history(keys: readonly string[], range: KeptRange): Promise<Readonly<Record<string, LoadSeries>>> {
     const readers = keys.map(key => ({ key, meanOf: meanReader(key), means: [] as (Mean | undefined)[] }))
     const file = range === '24h' ? this.#day : this.#fortnight
-    const [pending, newest] = [this.#pending, Math.floor(this.#parts.clock.nowMs() / file.stepMs)]
+    const [pending, newest] = [this.#pending, Math.floor(this.#deps.clock.nowMs() / file.stepMs)]
     await this.#mutex.run(async () => {
       let step = newest
       for await (const stored of file.backwards(newest, LOAD_RANGES[range].steps)) {
@@ -100,7 +100,7 @@ export class KeptLoad implements AsyncDisposable {
     this.#isWriting = false
     const failure = results.find(result => result.status === 'rejected')
     if (failure !== undefined && !this.#isFailing)
-      this.#parts.logger.warn('the history of the load gets a gap', { reason: messageOf(failure.reason) })
+      this.#deps.logger.warn('the history of the load gets a gap', { reason: messageOf(failure.reason) })
     this.#isFailing = failure !== undefined
   }
 }

@@ -17,7 +17,7 @@ export interface TaskReading extends CgroupUsage {
   readonly labels: Readonly<Record<string, string>>
 }
 
-export interface LoadSamplerParts {
+export interface LoadSamplerDeps {
   readonly host: () => CgroupUsage
   readonly tasks: () => readonly TaskReading[]
   readonly disk: () => Promise<number>
@@ -34,7 +34,7 @@ interface SampledTask {
 
 /** Samples this host and its tasks every 10 s. It keeps an hour in memory, and KeptLoad the rest. */
 export class LoadSampler {
-  readonly #parts: LoadSamplerParts
+  readonly #deps: LoadSamplerDeps
   readonly #host = new SampleRing(3)
   readonly #tasks = new Map<string, SampledTask>()
   #before: { readonly atMs: number; readonly cpuUs: number } | undefined
@@ -42,8 +42,8 @@ export class LoadSampler {
   #isReadingDisk = false
   #latest: NodeLoad | undefined
 
-  constructor(parts: LoadSamplerParts) {
-    this.#parts = parts
+  constructor(deps: LoadSamplerDeps) {
+    this.#deps = deps
   }
 
   /** Undefined in the daemon's first second. */
@@ -53,7 +53,7 @@ export class LoadSampler {
 
   /** Samples until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts
+    const { clock, logger } = this.#deps
     const firstMs = clock.monotonicMs() + FIRST_SAMPLE_MS
     for (let number = -1; ;) {
       try {
@@ -79,7 +79,7 @@ export class LoadSampler {
   /** Like answer(), but for any range. */
   async history(keys: readonly string[], range: LoadRange): Promise<NodeLoadAnswer> {
     if (range === '1h') return this.answer(keys)
-    return { latest: this.#latest, history: await this.#parts.kept.history(keys, range), range }
+    return { latest: this.#latest, history: await this.#deps.kept.history(keys, range), range }
   }
 
   #ringsOf(key: string): readonly SampleRing[] {
@@ -91,16 +91,16 @@ export class LoadSampler {
 
   #sample(number: number): void {
     this.#readDisk()
-    const [atMs, host, before] = [this.#parts.clock.monotonicMs(), this.#parts.host(), this.#before]
+    const [atMs, host, before] = [this.#deps.clock.monotonicMs(), this.#deps.host(), this.#before]
     this.#before = { atMs, cpuUs: host.cpuUs }
     const elapsedUs = before === undefined ? undefined : Math.max(1, atMs - before.atMs) * 1000
-    const tasks = this.#parts.tasks().flatMap(reading => this.#sampleTask(reading, number, elapsedUs) ?? [])
+    const tasks = this.#deps.tasks().flatMap(reading => this.#sampleTask(reading, number, elapsedUs) ?? [])
     if (before === undefined || elapsedUs === undefined) return
     const cpus = Math.max(0, host.cpuUs - before.cpuUs) / elapsedUs
     this.#host.put(number, [cpus, host.memoryBytes, this.#disk])
     const diskPermille = Math.round(this.#disk * 1000)
     this.#latest = { number, microCpus: Math.round(cpus * 1e6), memoryBytes: host.memoryBytes, diskPermille, tasks }
-    this.#parts.kept.add(this.#latest)
+    this.#deps.kept.add(this.#latest)
     this.#forgetEnded(number, tasks.length)
   }
 
@@ -129,7 +129,7 @@ export class LoadSampler {
   #readDisk(): void {
     if (this.#isReadingDisk) return
     this.#isReadingDisk = true
-    void this.#parts
+    void this.#deps
       .disk()
       .then(
         share => (this.#disk = share),

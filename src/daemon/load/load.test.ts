@@ -4,7 +4,7 @@ import { make } from '../../api/codec/codec.ts'
 import type { LoadMessage, LoadRequest } from '../../api/dashboard/live.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
-import { ClusterLoad, type ClusterLoadParts } from './cluster-load.ts'
+import { ClusterLoad, type ClusterLoadDeps } from './cluster-load.ts'
 import { LoadSampler } from './load-sampler.ts'
 
 /** A host that uses one core, with tasks of the service "s" that use a quarter each. */
@@ -31,10 +31,10 @@ function startSampler(t: TestContext) {
   return { clock, sampler, running }
 }
 
-function follow(t: TestContext, parts: ClusterLoadParts, request: LoadRequest) {
+function follow(t: TestContext, deps: ClusterLoadDeps, request: LoadRequest) {
   const [life, messages] = [new AbortController(), [] as LoadMessage[]]
   const ended = (async () => {
-    for await (const message of new ClusterLoad(parts).followLoad(request, life.signal)) messages.push(message)
+    for await (const message of new ClusterLoad(deps).followLoad(request, life.signal)) messages.push(message)
   })()
   t.after(() => life.abort())
   return { life, messages, ended }
@@ -61,11 +61,11 @@ test('a manager of 1,000 nodes answers at once, omits silent and older nodes, an
   await clock.advance(1_000)
   const nodes = Array.from({ length: 1000 }, (_, i) => make('Node', { id: `n${i}`, status: { state: 'ready' } }))
   let calls = 0
-  const parts: ClusterLoadParts = {
+  const deps: ClusterLoadDeps = {
     sampler,
     clock,
     self: () => ({ nodeId: 'n0', isManager: true }),
-    control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadParts['control'],
+    control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadDeps['control'],
     readLeader: async () => ({
       loads: [{ key: 'cluster', microCpus: ++calls, memoryBytes: 1 }],
       complete: true,
@@ -76,7 +76,7 @@ test('a manager of 1,000 nodes answers at once, omits silent and older nodes, an
       return nodeId === 'n1' ? new Promise(() => undefined) : nodeId === 'n2' ? undefined : sampler.answer(keys)
     },
   }
-  const { life, messages, ended } = follow(t, parts, { latest: ['node:*'], history: ['cluster'] })
+  const { life, messages, ended } = follow(t, deps, { latest: ['node:*'], history: ['cluster'] })
   const atMs = clock.nowMs()
   await clock.advance(0)
   assert.deepEqual(messages[0], { latest: { 'node:n0': [atMs, 1, 4096, 0.5] } })
@@ -110,15 +110,15 @@ test('a long range adds up the means of the nodes that keep them, and is sent an
   const { clock, sampler } = startSampler(t)
   await clock.advance(1_000)
   const nodes = ['own', 'new', 'old'].map(id => make('Node', { id, status: { state: 'ready' } }))
-  const parts: ClusterLoadParts = {
+  const deps: ClusterLoadDeps = {
     sampler,
     clock,
     self: () => ({ nodeId: 'own', isManager: true }),
-    control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadParts['control'],
+    control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadDeps['control'],
     readLeader: async () => ({ loads: [], complete: true, recent: [] }),
     askNode: async (nodeId, { keys, range }) => sampler.history(keys, nodeId === 'old' ? '1h' : range),
   }
-  const { messages } = follow(t, parts, { latest: [], history: ['cluster'], range: '7d' })
+  const { messages } = follow(t, deps, { latest: [], history: ['cluster'], range: '7d' })
   const hourMs = clock.nowMs() - (clock.nowMs() % 3_600_000)
   const histories = () => messages.flatMap(({ history, range }) => (history === undefined ? [] : [{ history, range }]))
   await clock.advance(299_000)

@@ -6,7 +6,7 @@ import type { RpcClient } from '../../base/rpc.ts'
 import type { TaskAccessBackend, TargetLocation } from '../../http/task-access/task-access-backend.ts'
 import { RelayStream } from './relay-stream.ts'
 
-export interface TaskAccessParts extends Pick<TaskAccessBackend, 'self' | 'isLocal' | 'isExact'> {
+export interface TaskAccessDeps extends Pick<TaskAccessBackend, 'self' | 'isLocal' | 'isExact'> {
   /** This host's manager; undefined if it has none. */
   readonly manager: () => RpcClient | undefined
   /** Waits for a starting manager, up to a time limit. */
@@ -14,12 +14,12 @@ export interface TaskAccessParts extends Pick<TaskAccessBackend, 'self' | 'isLoc
 }
 
 /** A TaskAccessBackend that finds containers through this host's manager. */
-export function createTaskAccess(parts: TaskAccessParts): TaskAccessBackend {
-  const { manager, untilManagerAnswers } = parts
+export function createTaskAccess(deps: TaskAccessDeps): TaskAccessBackend {
+  const { manager, untilManagerAnswers } = deps
   return {
-    self: () => parts.self(),
-    isLocal: ref => parts.isLocal(ref),
-    isExact: ref => parts.isExact(ref),
+    self: () => deps.self(),
+    isLocal: ref => deps.isLocal(ref),
+    isExact: ref => deps.isExact(ref),
     find: async (target, signal) => {
       const ask = async (): Promise<TargetLocation | undefined> => {
         const client = manager()

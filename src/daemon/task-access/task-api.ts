@@ -2,7 +2,7 @@ import type { TaskAccessHandler } from '../../../agent/task-access.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { createTaskApiServer, type TaskApiParts } from '../../http/task-access/task-api-server.ts'
+import { createTaskApiServer, type TaskApiDeps } from '../../http/task-access/task-api-server.ts'
 import { RelayStream } from './relay-stream.ts'
 
 export interface TaskApi extends AsyncDisposable {
@@ -12,7 +12,7 @@ export interface TaskApi extends AsyncDisposable {
 
 /** This node's Engine API for managers, limited to the containers of its tasks. */
 export function createTaskApi(
-  parts: Omit<TaskApiParts, 'guard'> & {
+  deps: Omit<TaskApiDeps, 'guard'> & {
     readonly isAllowed: () => boolean
     readonly hostname: string
     readonly clock: Clock
@@ -20,13 +20,13 @@ export function createTaskApi(
   },
 ): TaskApi {
   const server = createTaskApiServer({
-    ...parts,
+    ...deps,
     guard: () => {
-      if (!parts.isAllowed())
+      if (!deps.isAllowed())
         throw new ShoalError(
           'permission-denied',
           'task-access-off',
-          `node ${parts.hostname} does not let managers use its containers ("swarm-task-access" is false in its ` +
+          `node ${deps.hostname} does not let managers use its containers ("swarm-task-access" is false in its ` +
             'daemon.json): ask it directly',
         )
     },

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ShoalError } from '../../base/errors.ts'
 import { json } from '../../http/server/reply.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'
-import type { FeatureParts } from '../feature.ts'
+import type { FeatureDeps } from '../feature.ts'
 import { troubles } from './feature.ts'
 
 for (const [when, failures] of [
@@ -26,7 +26,7 @@ for (const [when, failures] of [
       engine: { containers: { list: async () => [] } },
       diskState: () => undefined,
       clock: new FakeClock(),
-    } as unknown as FeatureParts)
+    } as unknown as FeatureDeps)
     const reply = await routes[0]?.handler({ signal: new AbortController().signal } as never)
     assert.deepEqual(reply, json({ Role: 'worker', Troubles: [], Omitted: 0 }))
   })

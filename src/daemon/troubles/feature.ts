@@ -8,21 +8,21 @@ import { ruledRoute, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { json } from '../../http/server/reply.ts'
 import { managerCaller } from '../api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
+import type { FeatureApi, FeatureDeps } from '../feature.ts'
 import { ownTroubles, restartLoops, type OwnState } from './own-troubles.ts'
 
-type Parts = Pick<FeatureParts, 'swarm' | 'engine' | 'agent' | 'diskState' | 'clock'>
+type Deps = Pick<FeatureDeps, 'swarm' | 'engine' | 'agent' | 'diskState' | 'clock'>
 
 /** Serves the troubles: the cluster's on a manager, otherwise this host's. Their texts are safe for viewers. */
-export function troubles(parts: Parts): FeatureApi {
+export function troubles(deps: Deps): FeatureApi {
   return {
-    routes: [ruledRoute('GET', '/shoal/troubles', VIEWER, async ({ signal }) => json(await read(parts, signal)))],
+    routes: [ruledRoute('GET', '/shoal/troubles', VIEWER, async ({ signal }) => json(await read(deps, signal)))],
   }
 }
 
-async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
-  const { swarm } = parts
-  if (swarm.ownManager === undefined) return hostTroubles(parts, disconnectionOf(parts))
+async function read(deps: Deps, signal: AbortSignal): Promise<TroublesJson> {
+  const { swarm } = deps
+  if (swarm.ownManager === undefined) return hostTroubles(deps, disconnectionOf(deps))
   const message = `the list of troubles needs ${versionNeeded('resources')} on the leader: upgrade all managers`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   try {
@@ -39,9 +39,9 @@ async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
       ...(list?.isSettled !== true && { Incomplete: true }),
     }
   } catch (error) {
-    if (isDemoted(parts, error)) return { ...(await hostTroubles(parts, disconnectionOf(parts))), Role: 'worker' }
+    if (isDemoted(deps, error)) return { ...(await hostTroubles(deps, disconnectionOf(deps))), Role: 'worker' }
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error
-    return hostTroubles(parts, {
+    return hostTroubles(deps, {
       reason: swarm.error || `its manager has no answer: ${messageOf(error)}`,
       isLocked: false,
     })
@@ -49,23 +49,23 @@ async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
 }
 
 /** Whether the node lost its manager role during a call. The leader learns of that before the node. */
-function isDemoted({ swarm }: Parts, error: unknown): boolean {
+function isDemoted({ swarm }: Deps, error: unknown): boolean {
   return swarm.ownManager === undefined || hasCode(error, 'manager-not-wanted')
 }
 
-function disconnectionOf({ swarm, agent }: Parts): OwnState['disconnection'] {
+function disconnectionOf({ swarm, agent }: Deps): OwnState['disconnection'] {
   const { localState, error } = swarm
   if (localState === 'inactive' || agent()?.state.isConnected === true) return undefined
   if (localState === 'locked') return { reason: 'its keys are sealed by autolock', isLocked: true }
   return { reason: error || agent()?.state.error || 'no manager has answered yet', isLocked: false }
 }
 
-async function hostTroubles(parts: Parts, disconnection: OwnState['disconnection']): Promise<TroublesJson> {
-  const { swarm, engine, clock } = parts
+async function hostTroubles(deps: Deps, disconnection: OwnState['disconnection']): Promise<TroublesJson> {
+  const { swarm, engine, clock } = deps
   const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
-  const ingressProblem = parts.agent()?.state.node?.description?.httpProblem
+  const ingressProblem = deps.agent()?.state.node?.description?.httpProblem
   const found = [
-    ...ownTroubles({ node, disk: parts.diskState(), ingressProblem, disconnection }, clock.nowMs()),
+    ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, disconnection }, clock.nowMs()),
     ...(await restartLoops(engine.containers, clock.nowMs())),
   ]
   const isManager = swarm.ownManager !== undefined || swarm.localState === 'locked'

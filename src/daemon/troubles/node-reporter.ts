@@ -8,7 +8,7 @@ import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import { ResponseWindow, SAMPLE_MS } from './response-window.ts'
 
-export interface NodeReporterParts {
+export interface NodeReporterDeps {
   readonly processes: Pick<KernelProcesses, 'connect'>
   readonly execRoot: string
   readonly hasIngress: () => boolean
@@ -21,21 +21,21 @@ export interface NodeReporterParts {
 }
 
 /** Collects this node's heartbeat report, from which the leader detects troubles. Runs until it is disposed. */
-export function startNodeReporter(parts: NodeReporterParts): NodeReporter & AsyncDisposable {
-  const { processes, execRoot, clock } = parts
+export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncDisposable {
+  const { processes, execRoot, clock } = deps
   const window = new ResponseWindow({
-    errors: async () => (parts.hasIngress() ? readProxyErrors(processes, execRoot) : undefined),
+    errors: async () => (deps.hasIngress() ? readProxyErrors(processes, execRoot) : undefined),
     figures: () => readProxyStats(processes, execRoot),
   })
-  const group = new TaskGroup(parts.logger)
+  const group = new TaskGroup(deps.logger)
   group.run('count the responses of the HTTP ingress', async signal => {
     for (; ; await clock.sleep(SAMPLE_MS, signal)) await abortable(window.sample(), signal)
   })
   return {
     report: () => {
-      const [responses, backupFailure] = [window.counts, parts.backupFailure()]
-      const { usage: disk, deleted } = parts.diskPressureManager
-      const sites = parts.siteReport()
+      const [responses, backupFailure] = [window.counts, deps.backupFailure()]
+      const { usage: disk, deleted } = deps.diskPressureManager
+      const sites = deps.siteReport()
       if (responses.length === 0 && backupFailure === '' && (disk ?? deleted ?? sites) === undefined) return undefined
       return { responses, backupFailure, ...(disk && { disk }), ...(deleted && { deleted }), ...(sites && { sites }) }
     },

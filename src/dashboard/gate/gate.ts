@@ -24,7 +24,7 @@ const MISDIRECTED = 421
 /** Handles an authenticated request. The session key, origin and cookies have been removed from its headers. */
 export type Pass = (incoming: IncomingMessage, response: ServerResponse, visitor: Visitor) => Promise<void>
 
-export interface GateParts {
+export interface GateDeps {
   readonly sessions: Sessions
   readonly pageFolder: string
   /** Whether browsers may call the gate by this host name or address (lower case, no port, no brackets). */
@@ -51,15 +51,15 @@ export interface Access {
 
 /** Serves the dashboard's page, and passes the requests of its sessions to the API. */
 export class Gate implements AsyncDisposable {
-  readonly #parts: GateParts
+  readonly #deps: GateDeps
   readonly #files: PageFiles
   readonly #server: Server
   readonly #sockets = new Set<Duplex>()
 
-  constructor(parts: GateParts) {
-    this.#parts = parts
-    this.#files = new PageFiles(parts.pageFolder)
-    this.#server = parts.tlsServer ?? createServer(SERVER_OPTIONS)
+  constructor(deps: GateDeps) {
+    this.#deps = deps
+    this.#files = new PageFiles(deps.pageFolder)
+    this.#server = deps.tlsServer ?? createServer(SERVER_OPTIONS)
     this.#server.maxConnections = CONNECTIONS_MAX
     // Without an 'upgrade' listener, WebSocket handshakes arrive here too (D-026).
     this.#server.on('request', (incoming, response) => void this.#serve(incoming, response))
@@ -68,7 +68,7 @@ export class Gate implements AsyncDisposable {
       socket.on('close', () => this.#sockets.delete(socket))
     })
     // Node enforces the timeouts of SERVER_OPTIONS only after 'listening', and this server never calls listen().
-    if (parts.isBehindIngress === true) this.#server.emit('listening')
+    if (deps.isBehindIngress === true) this.#server.emit('listening')
   }
 
   accept(connection: Duplex): void {
@@ -122,10 +122,10 @@ export class Gate implements AsyncDisposable {
   /** Refuses DNS rebinding (by Host) and other pages (by Origin). Any port is accepted, for forwarded ones. */
   #checkSite({ headers }: IncomingMessage): void {
     const { host = '', origin } = headers
-    const { tlsServer, isBehindIngress = false } = this.#parts
+    const { tlsServer, isBehindIngress = false } = this.#deps
     const [, address, name] = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9_.-]+))(?::\d+)?$/.exec(host.toLowerCase()) ?? []
     const called = address ?? name
-    if (called === undefined || !this.#parts.isOwnName(called))
+    if (called === undefined || !this.#deps.isOwnName(called))
       throw new ShoalError('permission-denied', 'foreign-host', 'the dashboard has another name: use that of its link')
     // Defence in depth: the ingress forwards only HTTPS requests to the dashboard.
     if (isBehindIngress && headers['x-forwarded-proto'] !== 'https')
@@ -136,7 +136,7 @@ export class Gate implements AsyncDisposable {
   }
 
   async #signIn(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const session = this.#parts.sessions.open(await readToken(incoming))
+    const session = this.#deps.sessions.open(await readToken(incoming))
     if (session === undefined)
       throw new ShoalError('unauthenticated', 'bad-link', 'this link is used, expired or revoked: get a new one')
     this.#report(incoming, { status: 200, visitor: { name: session.Name, role: session.Role } })
@@ -150,7 +150,7 @@ export class Gate implements AsyncDisposable {
     const key =
       protocols.find(each => each.startsWith(KEY_PROTOCOL_PREFIX))?.slice(KEY_PROTOCOL_PREFIX.length) ??
       bearerIn(headers)
-    const visitor = key === undefined ? undefined : this.#parts.sessions.find(key)
+    const visitor = key === undefined ? undefined : this.#deps.sessions.find(key)
     if (visitor === undefined) throw notSignedIn(headers)
     if (headers.upgrade === TUNNELLED_H2C) headers.upgrade = 'h2c'
     delete headers.authorization
@@ -161,11 +161,11 @@ export class Gate implements AsyncDisposable {
     // Close the connection when the session ends. After an upgrade, the response closes only with the connection.
     const stopWatching = visitor.onEnd(() => socket.destroy())
     response.once('close', stopWatching)
-    await this.#parts.pass(incoming, response, visitor)
+    await this.#deps.pass(incoming, response, visitor)
   }
 
   async #passPublic(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { passPublic } = this.#parts
+    const { passPublic } = this.#deps
     // Report that single sign-on is off with a 200, because a 404 would log an error in the browser's console.
     if (passPublic === undefined && incoming.url === SIGN_ON_PATH) return sendJson(response, 200, { IsOn: false })
     if (passPublic === undefined) throw new ShoalError('not-found', 'page-not-found', 'page not found')
@@ -174,17 +174,15 @@ export class Gate implements AsyncDisposable {
 
   #tokenIn({ headers }: IncomingMessage): Pick<Access, 'token'> {
     const token = bearerIn(headers)
-    return token?.startsWith(TOKEN_PREFIX) === true
-      ? { token: { name: this.#parts.sessions.nameOfToken?.(token) } }
-      : {}
+    return token?.startsWith(TOKEN_PREFIX) === true ? { token: { name: this.#deps.sessions.nameOfToken?.(token) } } : {}
   }
 
   #report(incoming: IncomingMessage, access: Omit<Access, 'address'>): void {
-    this.#parts.onAccess?.({ ...access, address: this.#addressOf(incoming) })
+    this.#deps.onAccess?.({ ...access, address: this.#addressOf(incoming) })
   }
 
   #addressOf({ socket, headers }: IncomingMessage): string {
-    const address = String(this.#parts.isBehindIngress === true ? headers['x-real-ip'] : socket.remoteAddress)
+    const address = String(this.#deps.isBehindIngress === true ? headers['x-real-ip'] : socket.remoteAddress)
     return isIP(address) === 0 ? '' : address
   }
 }

@@ -12,7 +12,7 @@ export interface LocalGate extends AsyncDisposable {
   createLink(onUsed?: () => void): string
 }
 
-export interface LocalGateParts {
+export interface LocalGateDeps {
   readonly api: ApiClient
   readonly pageFolder: string
   /** The user name that sessions get. */
@@ -23,7 +23,7 @@ export interface LocalGateParts {
 }
 
 /** The gate of `shoal dashboard`, on the loopback interface. @throws ShoalError `address-in-use` */
-export async function openLocalGate({ api, pageFolder, user, random, ...parts }: LocalGateParts): Promise<LocalGate> {
+export async function openLocalGate({ api, pageFolder, user, random, ...parts }: LocalGateDeps): Promise<LocalGate> {
   const sessions = new LocalSessions(user, random)
   const isOwnName = (name: string): boolean => name === LOOPBACK || name === 'localhost'
   const gate = new Gate({ sessions, pageFolder, isOwnName, pass: proxyTo(api) })

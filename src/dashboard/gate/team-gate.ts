@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { createServer, type Server } from 'node:https'
 import { isIP } from 'node:net'
 import { TLS_CIPHERS } from '../../base/tls-ciphers.ts'
-import { Gate, SERVER_OPTIONS, type GateParts } from './gate.ts'
+import { Gate, SERVER_OPTIONS, type GateDeps } from './gate.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 10_000
 const TLS_OPTIONS = { minVersion: 'TLSv1.2', ciphers: TLS_CIPHERS } as const
@@ -20,10 +20,10 @@ export class TeamGate {
   #certificate: X509Certificate
 
   /** @throws Error if certificate and key are unusable */
-  constructor(pair: KeyPair, parts: Omit<GateParts, 'isOwnName' | 'tlsServer'>) {
+  constructor(pair: KeyPair, deps: Omit<GateDeps, 'isOwnName' | 'tlsServer'>) {
     this.#certificate = new X509Certificate(pair.cert)
     this.#server = createServer({ ...SERVER_OPTIONS, ...TLS_OPTIONS, ...pair, handshakeTimeout: HANDSHAKE_TIMEOUT_MS })
-    this.gate = new Gate({ ...parts, tlsServer: this.#server, isOwnName: name => this.#isOwnName(name) })
+    this.gate = new Gate({ ...deps, tlsServer: this.#server, isOwnName: name => this.#isOwnName(name) })
   }
 
   /** Uses this key pair for new connections. @throws Error if it is unusable; the previous pair then stays in use */

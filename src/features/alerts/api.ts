@@ -4,7 +4,7 @@ import type { Trouble } from '../../api/generated/troubles.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { managerCaller, type CallManager } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { admin, ruledRoute, VIEWER, type RouteRule, type RuledRoute } from '../../http/access/route-rules.ts'
 import { object } from '../../http/json/shape.ts'
 import { empty, json } from '../../http/server/reply.ts'
@@ -36,7 +36,7 @@ const ADD_CHANNEL_BODY = object({
 const MUTE_BODY = object({ Match: 'string', Seconds: 'integer' })
 
 /** API routes for channels, open alerts and mutes. The manager process sends the messages. */
-export function alertsApi({ swarm }: FeatureParts): FeatureApi {
+export function alertsApi({ swarm }: FeatureDeps): FeatureApi {
   const outdated = (): Error =>
     new ShoalError(
       'failed-precondition',

@@ -15,7 +15,7 @@ import { safeError } from '../../api/swarm/trouble/new-trouble.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { onlyAnswer } from '../../base/rpc.ts'
 import { managerCaller, type CallManager } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { admin, ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
 import { object } from '../../http/json/shape.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
@@ -59,7 +59,7 @@ const ORDER_FIELDS: Readonly<Record<BackupAction | 'search', readonly (keyof Bac
 }
 
 /** API routes for the cluster's backups. A deployer may only have its own stack saved before a deployment. */
-export function clusterBackupsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
+export function clusterBackupsApi({ swarm }: Pick<FeatureDeps, 'swarm'>): FeatureApi {
   const message = `backups of the cluster need ${versionNeeded('cluster-backups')} on all managers`
   const outdated = (): Error => new ShoalError('not-implemented', 'managers-outdated', message)
   const callSlowly: CallManager = async (method, request, signal) => {

@@ -4,7 +4,7 @@ import { versionNeeded } from '../../api/swarm/capability.ts'
 import { writtenName } from '../../api/swarm/labels/image-policy.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { managerCaller } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { deployerControl } from '../../http/access/deployer-control.ts'
 import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
@@ -13,7 +13,7 @@ import { json } from '../../http/server/reply.ts'
 import type { ImageUpdateStatusJson } from './model.ts'
 
 /** The API route that lists the update status of services with the label `shoal.update`. */
-export function imageUpdatesApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
+export function imageUpdatesApi({ swarm, control }: Pick<FeatureDeps, 'swarm' | 'control'>): FeatureApi {
   const message = `image updates need ${versionNeeded('update-labels')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   const list = ruledRoute('GET', '/shoal/image-updates', scoped(VIEWER), async request => {

@@ -7,7 +7,7 @@ import { isTaskLive, stateOf } from '../../api/swarm/task-state.ts'
 import { exitIn } from '../../api/swarm/status-messages.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { managerCaller } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { admin, ADMIN, ruledRoute } from '../../http/access/route-rules.ts'
 import { list, object, STRINGS } from '../../http/json/shape.ts'
 import { json } from '../../http/server/reply.ts'
@@ -36,7 +36,7 @@ const CONSOLE_SIZE_MAX = 65_535
  * API routes for one-off tasks, which run a command once with a service's spec. Input and output go through the
  * ordinary container attach route.
  */
-export function oneOffTasksApi({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
+export function oneOffTasksApi({ swarm, control }: Pick<FeatureDeps, 'swarm' | 'control'>): FeatureApi {
   const call = managerCaller(swarm, () => {
     const message = `one-off tasks need ${versionNeeded('one-off-tasks')} on all managers: upgrade the leader`
     return new ShoalError('failed-precondition', 'managers-outdated', message)

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream'
 import { supports, versionNeeded } from '../../api/swarm/capability.ts'
 import { stateOf } from '../../api/swarm/task-state.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { admin, ruledRoute } from '../../http/access/route-rules.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
@@ -11,7 +11,7 @@ import type { Reply } from '../../http/server/reply.ts'
 import { joinStreams } from '../../system/join-streams.ts'
 import { TUNNEL_PROTOCOL, tunnelReply } from './node.ts'
 
-type Deps = Pick<FeatureParts, 'control' | 'taskAccess' | 'engine' | 'sockets' | 'clock'>
+type Deps = Pick<FeatureDeps, 'control' | 'taskAccess' | 'engine' | 'sockets' | 'clock'>
 
 /** The API route that opens a tunnel to the TCP ports of a task on any node (D-865). */
 export function portForwardApi(deps: Deps): FeatureApi {

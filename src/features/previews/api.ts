@@ -5,7 +5,7 @@ import { LIFETIME_MAX_MS, previewStack } from '../../api/swarm/labels/preview.ts
 import { checkInScope, isInScope } from '../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { managerCaller } from '../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { ADMIN, admin, ruledRoute, scoped, VIEWER, type RuledRoute } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { object } from '../../http/json/shape.ts'
@@ -17,7 +17,7 @@ import type { PreviewJson, PreviewRequest } from './model.ts'
 const PREVIEW_REQUEST = object({ Of: 'string', Name: 'string', Lifetime: 'integer' })
 
 /** API routes that list and reserve previews. Their stacks are deployed and removed through the usual stack routes. */
-export function previewsApi({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
+export function previewsApi({ swarm }: Pick<FeatureDeps, 'swarm'>): FeatureApi {
   const message = `previews need ${versionNeeded('previews')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   const reserve =

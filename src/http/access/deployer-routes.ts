@@ -24,24 +24,24 @@ import * as views from './views.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
-export interface DeployerParts {
+export interface DeployerDeps {
   readonly control: ControlBackend
   readonly clock: Clock
   readonly random: Random
 }
 
 /** Sends deployers' requests for cluster objects to separate handlers, which can reach only the restricted backend. */
-export function withDeployerRoutes(routes: readonly Route[], parts: DeployerParts): readonly Route[] {
+export function withDeployerRoutes(routes: readonly Route[], deps: DeployerDeps): readonly Route[] {
   const nameOf = ({ method, path }: Route): string => `${method} ${path}`
-  const confined = new Set(routesOver(parts).map(nameOf))
+  const confined = new Set(routesOver(deps).map(nameOf))
   return routes.map(route => {
     const name = nameOf(route)
     const narrow = NARROWED[name]
     if (!confined.has(name) && narrow === undefined) return route
     const ofDeployer = (request: ApiRequest, scope: StackScope): ReturnType<Handler> => {
-      const control = deployerControl(parts.control, scope)
+      const control = deployerControl(deps.control, scope)
       if (narrow !== undefined) return narrow(request, route.handler, control)
-      return (routesOver({ ...parts, control }).find(each => nameOf(each) === name) as Route).handler(request)
+      return (routesOver({ ...deps, control }).find(each => nameOf(each) === name) as Route).handler(request)
     }
     const handler: Handler = request => {
       const scope = scopeOf(request)
@@ -51,7 +51,7 @@ export function withDeployerRoutes(routes: readonly Route[], parts: DeployerPart
   })
 }
 
-function routesOver({ control, clock, random }: DeployerParts): readonly Route[] {
+function routesOver({ control, clock, random }: DeployerDeps): readonly Route[] {
   const logged = new LoggedTasks(control, clock)
   return [
     ...serviceRoutes(control, NO_NETWORKS, random),

@@ -3,7 +3,7 @@ import { after, test } from 'node:test'
 import { fakeBackends } from '../../../test/support/fake-backends.ts'
 import { ask } from '../../../test/support/gate-client.ts'
 import { ROLES, type ApiRole, type AuditEntry } from '../../api/dashboard/access.ts'
-import { type FeatureParts, createFeatures } from '../../daemon/feature.ts'
+import { type FeatureDeps, createFeatures } from '../../daemon/feature.ts'
 import { API_FEATURES } from '../../features/api.ts'
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
@@ -45,7 +45,7 @@ const UNDECIDED = 'POST /undecided'
 const [clock, logger] = [new SystemClock(), new MemoryLogger()]
 // With every optional backend, so that no route is left out.
 const backends = new Proxy(fakeBackends(), { get: (all, name): unknown => Reflect.get(all, name) ?? {} })
-const { routes } = createFeatures(API_FEATURES, { engine: {}, clock, logger } as unknown as FeatureParts)
+const { routes } = createFeatures(API_FEATURES, { engine: {}, clock, logger } as unknown as FeatureDeps)
 const rules = rulesWith(routes)
 const api = createApiServer({ backends, routes, clock, logger, random: new SeededRandom(1), version: '0' })
 const declared = api.routes

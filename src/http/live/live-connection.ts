@@ -16,7 +16,7 @@ const INFO_POLL_MS = 1_000
 /** Rate limit: messages from one page per INFO_POLL_MS. Each may start work on all nodes. */
 const REQUESTS_MAX = 100
 
-export interface ConnectionParts {
+export interface ConnectionDeps {
   readonly backend: LiveBackend
   readonly load: LoadBackend | undefined
   readonly watch: SharedWatch
@@ -27,20 +27,20 @@ export interface ConnectionParts {
 /** One open page and its subscriptions, which end with its socket. */
 export class LiveConnection {
   readonly #socket: MessageSocket
-  readonly #parts: ConnectionParts
+  readonly #deps: ConnectionDeps
   readonly #rows: RowSender
   readonly #subscriptions = new Map<'load' | 'logs', AbortController>()
   #requests = 0
 
-  constructor(socket: MessageSocket, parts: ConnectionParts) {
+  constructor(socket: MessageSocket, deps: ConnectionDeps) {
     this.#socket = socket
-    this.#parts = parts
-    this.#rows = new RowSender(socket, () => parts.watch.whole())
+    this.#deps = deps
+    this.#rows = new RowSender(socket, () => deps.watch.whole())
   }
 
   /** Resolves when the socket has closed. */
   async serve(): Promise<void> {
-    const { backend, watch, clock } = this.#parts
+    const { backend, watch, clock } = this.#deps
     const { closed } = this.#socket
     this.#socket.onMessage(data => this.#receive(data))
     try {
@@ -64,9 +64,9 @@ export class LiveConnection {
       return this.#socket.close(CLOSE_POLICY, `more than ${REQUESTS_MAX} messages in a second`)
     try {
       const { watch, load, logs } = readLiveRequest(data)
-      if (watch === true) this.#parts.watch.add(this.#rows)
+      if (watch === true) this.#deps.watch.add(this.#rows)
       if (watch === false) {
-        this.#parts.watch.delete(this.#rows)
+        this.#deps.watch.delete(this.#rows)
         this.#rows.clear()
       }
       if (load !== undefined) this.#replace('load', load && (async signal => this.#followLoad(load, signal)))
@@ -81,7 +81,7 @@ export class LiveConnection {
     if (follow === null) return
     const subscription = new AbortController()
     this.#subscriptions.set(kind, subscription)
-    this.#parts.group.run(`follow ${kind} for the dashboard`, async () =>
+    this.#deps.group.run(`follow ${kind} for the dashboard`, async () =>
       follow(subscription.signal).catch((error: unknown) => {
         if (!subscription.signal.aborted) this.#socket.close(CLOSE_INTERNAL_ERROR, `${kind}: ${messageOf(error)}`)
       }),
@@ -89,14 +89,14 @@ export class LiveConnection {
   }
 
   async #followLoad(request: LoadRequest, signal: AbortSignal): Promise<void> {
-    for await (const load of this.#parts.load?.followLoad(request, signal) ?? []) {
+    for await (const load of this.#deps.load?.followLoad(request, signal) ?? []) {
       if (signal.aborted) return
       await this.#send({ load })
     }
   }
 
   async #followLogs(request: LogsRequest, signal: AbortSignal): Promise<void> {
-    const { backend, clock } = this.#parts
+    const { backend, clock } = this.#deps
     const sender = new LogSender(request.id, this.#socket, clock)
     signal.addEventListener('abort', () => sender[Symbol.dispose](), { once: true })
     await followLogs(request, { backend, sender, clock }, signal)

@@ -8,13 +8,13 @@ import { CLOSE_TRY_LATER, type MessageSocket } from '../server/message-socket.ts
 import type { Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { LiveBackend } from './live-backend.ts'
-import { LiveConnection, type ConnectionParts } from './live-connection.ts'
+import { LiveConnection, type ConnectionDeps } from './live-connection.ts'
 import type { LoadBackend } from './load-backend.ts'
 import { PageQuota } from './page-shares.ts'
 import { REQUEST_BYTES_MAX } from './read-request.ts'
 import { SharedWatch } from './shared-watch.ts'
 
-export interface LiveFeedParts {
+export interface LiveFeedDeps {
   readonly backend: LiveBackend
   /** Absent: requests for load get no answer. */
   readonly load?: LoadBackend | undefined
@@ -24,12 +24,12 @@ export interface LiveFeedParts {
 
 /** The WebSocket `GET /shoal/live`. Dispose it after the server has closed its connections. */
 export class LiveFeed implements AsyncDisposable {
-  readonly #parts: ConnectionParts
+  readonly #deps: ConnectionDeps
   readonly #quota = new PageQuota()
 
-  constructor({ backend, load, clock, logger }: LiveFeedParts) {
+  constructor({ backend, load, clock, logger }: LiveFeedDeps) {
     const group = new TaskGroup(logger)
-    this.#parts = { backend, load, clock, group, watch: new SharedWatch(backend, clock, group) }
+    this.#deps = { backend, load, clock, group, watch: new SharedWatch(backend, clock, group) }
   }
 
   routes(): readonly Route[] {
@@ -37,7 +37,7 @@ export class LiveFeed implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#parts.group[Symbol.asyncDispose]()
+    await this.#deps.group[Symbol.asyncDispose]()
   }
 
   #upgrade(request: ApiRequest): Reply {
@@ -61,8 +61,8 @@ export class LiveFeed implements AsyncDisposable {
     const reservation = this.#quota.take(role, name)
     // Browsers show the reason of a close, but not the body of a refused handshake.
     if (typeof reservation === 'string') return socket.close(CLOSE_TRY_LATER, reservation)
-    this.#parts.group.run('serve a dashboard page', async () =>
-      new LiveConnection(socket, this.#parts).serve().finally(() => reservation[Symbol.dispose]()),
+    this.#deps.group.run('serve a dashboard page', async () =>
+      new LiveConnection(socket, this.#deps).serve().finally(() => reservation[Symbol.dispose]()),
     )
   }
 }

@@ -23,7 +23,7 @@ import { isForTasks } from './task-routes.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
-export interface TaskApiParts extends Pick<Backends, 'containers' | 'execs' | 'events'> {
+export interface TaskApiDeps extends Pick<Backends, 'containers' | 'execs' | 'events'> {
   /** This node's audit log. Not subject to `guard`, because every manager shows the entries of all managers. */
   readonly audit?: Pick<AuditBackend, 'newest'> | undefined
   readonly nodeId: string
@@ -42,7 +42,7 @@ export interface TaskApiParts extends Pick<Backends, 'containers' | 'execs' | 'e
 }
 
 /** The part of a node's Engine API that managers may use: only the containers of its tasks (D-860). */
-export function createTaskApiServer({ containers, execs, events, logger, clock, ...parts }: TaskApiParts): HttpServer {
+export function createTaskApiServer({ containers, execs, events, logger, clock, ...parts }: TaskApiDeps): HttpServer {
   const routes = [
     ...containerRoutes(containers),
     ...containerStreamRoutes(containers),
@@ -68,7 +68,7 @@ export function createTaskApiServer({ containers, execs, events, logger, clock, 
 
 function guarded(
   { handler, ...route }: Route,
-  { guard, isOfTask, execs }: Pick<TaskApiParts, 'guard' | 'isOfTask' | 'execs'>,
+  { guard, isOfTask, execs }: Pick<TaskApiDeps, 'guard' | 'isOfTask' | 'execs'>,
 ): Route {
   const containerIdOf = async ({ params: { id = '' } }: ApiRequest): Promise<unknown> =>
     route.path.startsWith('/exec/') ? (await execs.inspect(ownId(id)))['ContainerID'] : id
@@ -85,7 +85,7 @@ function guarded(
 }
 
 /** Events of task containers, selected by label, because the last event comes after the task is removed. */
-function taskEventRoutes({ events, guard, clock }: Pick<TaskApiParts, 'events' | 'guard' | 'clock'>): readonly Route[] {
+function taskEventRoutes({ events, guard, clock }: Pick<TaskApiDeps, 'events' | 'guard' | 'clock'>): readonly Route[] {
   const only = (isWanted: (event: EventMessage) => boolean): EventsBackend => ({
     recent: () => events.recent().filter(isWanted),
     subscribe: signal => filtered(events.subscribe(signal), isWanted),

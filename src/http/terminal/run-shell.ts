@@ -17,7 +17,7 @@ const INPUT_STALL_MS = 20_000
 const EXIT_POLL_MS = 20
 const EXIT_POLLS_MAX = 250
 
-export interface ShellParts extends Pick<Backends, 'containers' | 'execs'> {
+export interface ShellDeps extends Pick<Backends, 'containers' | 'execs'> {
   readonly clock: Clock
 }
 
@@ -30,13 +30,13 @@ export function endTerminal(client: Duplex, last: TerminalMessage): void {
 
 /** Runs a shell in a container of this host until it exits or the client disconnects. */
 export async function runShell(
-  parts: ShellParts,
+  deps: ShellDeps,
   containerId: string,
   size: TerminalSize,
   client: Duplex,
 ): Promise<void> {
-  const { Id } = await parts.execs.create(containerId, {
-    cmd: [await findShell(parts, containerId)],
+  const { Id } = await deps.execs.create(containerId, {
+    cmd: [await findShell(deps, containerId)],
     attachStdin: true,
     attachStdout: true,
     attachStderr: true,
@@ -45,28 +45,28 @@ export async function runShell(
     privileged: false,
     endsWithClient: true,
   })
-  const shell = (await parts.execs.start(Id, { detach: false, tty: true, size }))?.stream
+  const shell = (await deps.execs.start(Id, { detach: false, tty: true, size }))?.stream
   if (shell === undefined || client.destroyed) return void shell?.destroy()
   try {
     await new Promise<void>((resolve, reject) => {
       shell.once('end', resolve).on('error', reject)
       client.once('close', resolve)
-      passInput(client, shell, { clock: parts.clock, resize: to => parts.execs.resize(Id, to), fail: reject })
+      passInput(client, shell, { clock: deps.clock, resize: to => deps.execs.resize(Id, to), fail: reject })
       shell.pipe(client, { end: false })
     })
-    if (client.writable) endTerminal(client, await exitOf(parts, Id))
+    if (client.writable) endTerminal(client, await exitOf(deps, Id))
   } finally {
     shell.unpipe().destroy()
   }
 }
 
-interface InputParts {
+interface InputDeps {
   readonly clock: Clock
   readonly resize: (size: TerminalSize) => Promise<void>
   readonly fail: (error: unknown) => void
 }
 
-function passInput(client: Duplex, shell: Duplex, { clock, resize, fail }: InputParts): void {
+function passInput(client: Duplex, shell: Duplex, { clock, resize, fail }: InputDeps): void {
   let stall: Timer | undefined
   const resumeInput = (): void => {
     stall?.cancel()
@@ -97,7 +97,7 @@ function inputStalled(): ShoalError {
 }
 
 /** @throws ShoalError `no-shell` (failed-precondition) */
-async function findShell({ containers }: ShellParts, containerId: string): Promise<string> {
+async function findShell({ containers }: ShellDeps, containerId: string): Promise<string> {
   const { Config } = await containers.inspect(containerId, { size: false })
   const own = Config?.Env?.findLast(entry => entry.startsWith('PATH='))?.slice('PATH='.length) ?? ''
   const folders = new Set([...own.split(':').filter(folder => folder.startsWith('/')), ...USUAL_FOLDERS])
@@ -110,7 +110,7 @@ async function findShell({ containers }: ShellParts, containerId: string): Promi
   )
 }
 
-async function exitOf({ execs, clock }: ShellParts, execId: string): Promise<TerminalMessage> {
+async function exitOf({ execs, clock }: ShellDeps, execId: string): Promise<TerminalMessage> {
   try {
     for (let polls = 0; polls < EXIT_POLLS_MAX; polls++) {
       const code = (await execs.inspect(execId))['ExitCode']

@@ -8,31 +8,31 @@ import type { Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import { openTerminalSocket } from '../server/terminal-socket.ts'
 import type { TargetLocation, TaskAccessBackend } from '../task-access/task-access-backend.ts'
-import { endTerminal, runShell, type ShellParts } from './run-shell.ts'
+import { endTerminal, runShell, type ShellDeps } from './run-shell.ts'
 import { readTerminalRequest } from './terminal-request.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
-export interface TerminalParts extends ShellParts {
+export interface TerminalDeps extends ShellDeps {
   readonly control: Pick<ControlBackend, 'get'>
   readonly taskAccess?: Pick<TaskAccessBackend, 'find'>
 }
 
 /** Shoal extension: a shell in a task of this host or, at a manager, of any node. */
-export function terminalRoutes(parts: TerminalParts): readonly Route[] {
+export function terminalRoutes(deps: TerminalDeps): readonly Route[] {
   return [
     route('GET', '/shoal/tasks/{id}/terminal', request => {
       const size = readTerminalRequest(request)
-      return terminal((client, signal) => openInTask(parts, request.params.id ?? '', { size, client, signal }))
+      return terminal((client, signal) => openInTask(deps, request.params.id ?? '', { size, client, signal }))
     }),
   ]
 }
 
 /** The node's end of a terminal that a manager passes on. */
-export function nodeTerminalRoute(parts: ShellParts): Route {
+export function nodeTerminalRoute(deps: ShellDeps): Route {
   return route('GET', '/shoal/containers/{id}/terminal', request => {
     const size = readTerminalRequest(request)
-    return terminal(client => runShell(parts, request.params.id ?? '', size, client))
+    return terminal(client => runShell(deps, request.params.id ?? '', size, client))
   })
 }
 
@@ -54,12 +54,12 @@ interface Session {
   readonly signal: AbortSignal
 }
 
-async function openInTask(parts: TerminalParts, ref: string, session: Session): Promise<void> {
+async function openInTask(deps: TerminalDeps, ref: string, session: Session): Promise<void> {
   const { size, client, signal } = session
   // Tasks of this host need no manager.
-  const [local] = await parts.containers.list({ filters: { label: [`${TASK_LABEL}=${ref}`] } })
-  if (local?.Id !== undefined) return runShell(parts, local.Id, size, client)
-  const task = await parts.control.get('task', ref, signal)
+  const [local] = await deps.containers.list({ filters: { label: [`${TASK_LABEL}=${ref}`] } })
+  if (local?.Id !== undefined) return runShell(deps, local.Id, size, client)
+  const task = await deps.control.get('task', ref, signal)
   const containerId = task.status?.container?.containerId ?? ''
   if (containerId === '' || !['starting', 'running'].includes(stateOf(task)))
     throw new ShoalError(
@@ -67,8 +67,8 @@ async function openInTask(parts: TerminalParts, ref: string, session: Session): 
       'not-running',
       `task ${ref} is not running: its state is ${stateOf(task)}; choose a running task of the service`,
     )
-  const place = await parts.taskAccess?.find({ nodeId: task.nodeId }, signal)
-  if (place?.connection === undefined) return runShell(parts, containerId, size, client)
+  const place = await deps.taskAccess?.find({ nodeId: task.nodeId }, signal)
+  if (place?.connection === undefined) return runShell(deps, containerId, size, client)
   try {
     await proxyToNode(place.connection, { ...place, containerId }, session)
   } finally {

@@ -15,7 +15,7 @@ export interface AdoptHost extends Readonly<Record<EngineName, ApiClient>> {
 }
 
 /** The environment of every step. */
-export interface AdoptParts {
+export interface AdoptDeps {
   readonly clock: Clock
   readonly signal: AbortSignal
   /** Prints a line for the user. */

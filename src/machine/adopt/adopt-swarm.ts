@@ -1,7 +1,7 @@
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { withInterruptNote, withUnfinishedNote } from '../../base/unfinished.ts'
-import type { AdoptHost, AdoptParts, Clusters } from './adopt-host.ts'
+import type { AdoptHost, AdoptDeps, Clusters } from './adopt-host.ts'
 import { connectDocker, connectShoal, type DockerSwarm } from './connect.ts'
 import { moveToDocker } from './move-to-docker.ts'
 import { moveToShoal } from './move-to-shoal.ts'
@@ -43,7 +43,7 @@ export interface AdoptOptions extends Selection {
  * Moves the stacks of a Docker swarm to Shoal on the same hosts, one group after the other.
  * @throws ShoalError `adopt-refused` if some cannot move, after the others have; `adopt-failed` at the first failure
  */
-export async function adoptSwarm(hosts: readonly AdoptHost[], options: AdoptOptions, parts: AdoptParts): Promise<void> {
+export async function adoptSwarm(hosts: readonly AdoptHost[], options: AdoptOptions, deps: AdoptDeps): Promise<void> {
   const swarm = await connectDocker(hosts)
   const state = await survey(swarm)
   const cluster = planCluster(state, options.cluster)
@@ -53,9 +53,9 @@ export async function adoptSwarm(hosts: readonly AdoptHost[], options: AdoptOpti
   const disks = await measureDisks(swarm, state, planned)
   const moves = checkDisks(planned, disks)
   const isSetUp = state.shoal?.nodes.length === hosts.length
-  parts.report(isSetUp ? 'Shoal runs beside dockerd on all nodes.' : describeCluster(cluster))
-  for (const note of swarmNotes(state)) parts.report(`Note: ${note}`)
-  for (const move of moves) parts.report(describeMove(move, state, disks))
+  deps.report(isSetUp ? 'Shoal runs beside dockerd on all nodes.' : describeCluster(cluster))
+  for (const note of swarmNotes(state)) deps.report(`Note: ${note}`)
+  for (const move of moves) deps.report(describeMove(move, state, disks))
   const pending = moves.filter(isPending)
   if (!options.isCheck) {
     const sources = await findSecretSources(state, pending, options)
@@ -65,11 +65,11 @@ export async function adoptSwarm(hosts: readonly AdoptHost[], options: AdoptOpti
     const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
     await recordDockerRoots(clusters.hosts)
     await copyHeartbeat(clusters)
-    await copyNodes(clusters.shoal, state.docker.nodes, parts)
+    await copyNodes(clusters.shoal, state.docker.nodes, deps)
     const secrets = secretsFor(state, pending, options)
-    await copySecrets(clusters, await survey(swarm), { secrets, sources }, parts)
-    for (const move of pending) await adoptGroup(clusters, move, parts)
-    if (options.stacks.length === 0) await copyUnused(clusters, parts)
+    await copySecrets(clusters, await survey(swarm), { secrets, sources }, deps)
+    for (const move of pending) await adoptGroup(clusters, move, deps)
+    if (options.stacks.length === 0) await copyUnused(clusters, deps)
   }
   const blocked = moves.filter(({ obstacles }) => obstacles.length > 0)
   if (blocked.length > 0)
@@ -116,13 +116,13 @@ async function findSecretSources(state: Survey, moves: readonly Move[], options:
   return sources
 }
 
-async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts): Promise<void> {
-  parts.report(`\nMoving ${titleOf(planned)}`)
+async function adoptGroup(clusters: Clusters, planned: Move, deps: AdoptDeps): Promise<void> {
+  deps.report(`\nMoving ${titleOf(planned)}`)
   const { record } = planned
   if (record?.phase === 'returning' || record?.phase === 'restarting')
     await withUnfinishedNote(
       () => describeUnfinishedMove(planned),
-      async () => moveToDocker(clusters, { ...planned, record }, parts),
+      async () => moveToDocker(clusters, { ...planned, record }, deps),
     )
   const images = new Map<string, string>()
   try {
@@ -132,10 +132,10 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
     const places = { hosts: clusters.hosts, nodes: docker.nodes, all: planned.services }
     for (const service of planned.services) {
       await copyNetworks(clusters.shoal, service.networks)
-      images.set(service.name, await copyImage(service, places, parts))
+      images.set(service.name, await copyImage(service, places, deps))
     }
   } catch (cause) {
-    parts.signal.throwIfAborted()
+    deps.signal.throwIfAborted()
     const message = `${titleOf(planned)} could not be prepared, and this run has not stopped it: ${messageOf(cause)}`
     throw new ShoalError('failed-precondition', 'adopt-failed', message, { cause })
   }
@@ -147,8 +147,8 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
   if (move === undefined || move.obstacles.length > 0)
     throw refusal(`${titleOf(planned)} has changed since the plan was made: run the command again`)
   if (!isPending(move)) return
-  await withInterruptNote(parts.signal, describeUnfinishedMove(move), async () =>
-    moveToShoal(clusters, { ...move, docker: state.docker, images }, parts),
+  await withInterruptNote(deps.signal, describeUnfinishedMove(move), async () =>
+    moveToShoal(clusters, { ...move, docker: state.docker, images }, deps),
   )
 }
 
@@ -160,14 +160,14 @@ function specFingerprint(services: Move['services']): string {
 }
 
 /** Networks and configs that no service uses, such as external ones for later deployments. */
-async function copyUnused(clusters: Clusters, parts: AdoptParts): Promise<void> {
+async function copyUnused(clusters: Clusters, deps: AdoptDeps): Promise<void> {
   const state = await survey(clusters)
   await copyConfigs(clusters.shoal, state.docker.configs)
   for (const network of state.docker.networks.filter(isUserNetwork)) {
     const obstacle = networkObstacle(network, state)
     if (obstacle === undefined) await copyNetworks(clusters.shoal, [network])
-    else parts.report(`Not copied: ${obstacle}`)
+    else deps.report(`Not copied: ${obstacle}`)
   }
   for (const { Spec } of state.docker.secrets.filter(secret => needsData(secret, state)))
-    parts.report(`Not copied: secret ${Spec?.Name ?? ''}; use --secret or --read-secrets if you need it`)
+    deps.report(`Not copied: secret ${Spec?.Name ?? ''}; use --secret or --read-secrets if you need it`)
 }

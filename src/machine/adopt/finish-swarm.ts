@@ -1,6 +1,6 @@
 import { withUnfinishedNote } from '../../base/unfinished.ts'
 import type { ApiClient } from '../../client/api-client.ts'
-import type { AdoptHost, AdoptParts } from './adopt-host.ts'
+import type { AdoptHost, AdoptDeps } from './adopt-host.ts'
 import type { Selection } from './adopt-swarm.ts'
 import { connectDocker, connectShoal, negotiate, swarmOf } from './connect.ts'
 import { hostnameOf } from './plan/placement.ts'
@@ -21,14 +21,14 @@ const FINISHING = 'shoal-adopt-finishing'
 export async function finishSwarm(
   hosts: readonly AdoptHost[],
   options: Omit<Selection, 'stacks'>,
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   const shoal = await connectShoal(hosts)
   const marker = await ifFound(shoal.get(`/configs/${FINISHING}`))
   const running = await inParallel(hosts, async host => negotiate(host).catch(() => undefined))
   if (marker === undefined) {
-    if (running.every(host => host === undefined)) return parts.report('Nothing to finish: no dockerd runs.')
-    await check(hosts, shoal, parts)
+    if (running.every(host => host === undefined)) return deps.report('Nothing to finish: no dockerd runs.')
+    await check(hosts, shoal, deps)
     if (options.isCheck) return
     await options.confirm('Every dockerd leaves its swarm and is disabled. There is no way back after this. Go on?')
     const Data = Buffer.from(JSON.stringify(hosts.map(({ hostname }) => hostname))).toString('base64')
@@ -37,7 +37,7 @@ export async function finishSwarm(
     const names = JSON.parse(Buffer.from(marker.Spec?.Data ?? '', 'base64').toString()) as readonly string[]
     if (names.length !== hosts.length || hosts.some(({ hostname }) => !names.includes(hostname)))
       throw refusal(`an earlier --finish was interrupted: name the same hosts, ${names.join(', ')}`)
-    parts.report('An earlier --finish was interrupted; the remaining nodes still have to leave.')
+    deps.report('An earlier --finish was interrupted; the remaining nodes still have to leave.')
     if (options.isCheck) return
   }
   const members = await inParallel(hosts, async host => {
@@ -51,24 +51,24 @@ export async function finishSwarm(
     await withUnfinishedNote(
       () => note,
       async () => {
-        parts.signal.throwIfAborted()
+        deps.signal.throwIfAborted()
         if (swarm.LocalNodeState !== 'inactive') await docker?.post('/swarm/leave', undefined, { force: true })
         await host.disableDocker()
       },
     )
-    parts.report(`dockerd on ${host.hostname} has left its swarm and is disabled`)
+    deps.report(`dockerd on ${host.hostname} has left its swarm and is disabled`)
   }
   await shoal.delete(`/configs/${FINISHING}`)
 }
 
-async function check(hosts: readonly AdoptHost[], shoal: ApiClient, parts: AdoptParts): Promise<void> {
+async function check(hosts: readonly AdoptHost[], shoal: ApiClient, deps: AdoptDeps): Promise<void> {
   const { obstacles, lost, kept } = planFinish(await survey(await connectDocker(hosts)))
   const ready = (await shoal.get('/nodes')).filter(({ Status }) => Status?.State === 'ready')
   const absent = hosts.filter(({ hostname }) => !ready.some(node => hostnameOf(node) === hostname))
   const all = [...obstacles, ...absent.map(({ hostname }) => `node ${hostname} is not ready in Shoal`)]
   if (all.length > 0) throw refusal(`Docker is still needed:\n  ${all.join('\n  ')}`)
-  parts.report('Deleted with the Docker swarm: its stopped services and their logs')
-  for (const object of lost) parts.report(`Deleted with the Docker swarm, and not in Shoal: ${object}`)
-  for (const folder of kept) parts.report(`Kept until you delete it: ${folder}`)
-  parts.report("Backups that run outside of containers must read the volumes in Shoal's data root, not these copies")
+  deps.report('Deleted with the Docker swarm: its stopped services and their logs')
+  for (const object of lost) deps.report(`Deleted with the Docker swarm, and not in Shoal: ${object}`)
+  for (const folder of kept) deps.report(`Kept until you delete it: ${folder}`)
+  deps.report("Backups that run outside of containers must read the volumes in Shoal's data root, not these copies")
 }

@@ -1,4 +1,4 @@
-import type { AdoptParts, Clusters } from './adopt-host.ts'
+import type { AdoptDeps, Clusters } from './adopt-host.ts'
 import { removeRecord, updateRecord, type MoveRecord, type MoveState } from './move-record.ts'
 import { titleOf } from './plan/describe-plan.ts'
 import { nodesOfService, runningTasks } from './plan/placement.ts'
@@ -19,27 +19,27 @@ import { readCluster, readStickyVolumes } from './survey.ts'
 export async function moveToDocker(
   clusters: Clusters,
   move: Move & { readonly record: MoveRecord },
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   const { docker, hosts } = clusters
   let record = await updateRecord(docker, move.record, await firstState(clusters, move))
   if (record.phase === 'returning') {
-    parts.report('  stopping the services in Shoal')
+    deps.report('  stopping the services in Shoal')
     // A deployment to the wrong cluster may have started them in Docker too.
     await parkInDocker(clusters, move.services)
     await removeFromShoal(clusters, record)
-    await waitUntilStopped(clusters, 'shoal', move.services, parts)
-    await waitUntilStopped(clusters, 'docker', move.services, parts)
-    await copyVolumesToDocker(clusters, record.volumes, record.config.ID ?? '', parts)
-    await waitForPorts(clusters, record, parts)
+    await waitUntilStopped(clusters, 'shoal', move.services, deps)
+    await waitUntilStopped(clusters, 'docker', move.services, deps)
+    await copyVolumesToDocker(clusters, record.volumes, record.config.ID ?? '', deps)
+    await waitForPorts(clusters, record, deps)
     record = await updateRecord(docker, record, { phase: 'restarting' })
   }
-  await waitFor(parts, parts.timeoutMs, async () => removeShoalVolumes(hosts, record.volumes))
-  parts.report('  starting the services in Docker')
+  await waitFor(deps, deps.timeoutMs, async () => removeShoalVolumes(hosts, record.volumes))
+  deps.report('  starting the services in Docker')
   await unparkInDocker(clusters, record)
   await removeRecord(docker, record)
-  await waitUntilRunning(docker, record, parts)
-  parts.report(`${titleOf(move)} runs in Docker`)
+  await waitUntilRunning(docker, record, deps)
+  deps.report(`${titleOf(move)} runs in Docker`)
 }
 
 async function firstState(

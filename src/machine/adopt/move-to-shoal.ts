@@ -1,5 +1,5 @@
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import type { AdoptParts, Clusters } from './adopt-host.ts'
+import type { AdoptDeps, Clusters } from './adopt-host.ts'
 import { createRecord, updateRecord, type MoveRecord } from './move-record.ts'
 import { moveToDocker } from './move-to-docker.ts'
 import { stickyNodeOf, withDataPlacement } from './plan/data-placement.ts'
@@ -21,29 +21,29 @@ export interface PreparedMove extends Move {
  * Stops the services in Docker, copies their volumes, and starts them in Shoal; or continues where the record says.
  * @throws ShoalError `adopt-failed`, after it has returned the services to Docker if it could
  */
-export async function moveToShoal(clusters: Clusters, move: PreparedMove, parts: AdoptParts): Promise<void> {
-  const beganMs = parts.clock.monotonicMs()
+export async function moveToShoal(clusters: Clusters, move: PreparedMove, deps: AdoptDeps): Promise<void> {
+  const beganMs = deps.clock.monotonicMs()
   let record = await claim(clusters, move)
   try {
     if (record.phase === 'stopping') {
-      parts.report('  stopping the services in Docker')
+      deps.report('  stopping the services in Docker')
       await keepAnonymousVolumes(clusters.hosts, move.services)
       await parkInDocker(clusters, move.services)
-      await waitUntilStopped(clusters, 'docker', move.services, parts)
-      await copyVolumesToShoal(clusters.hosts, record.volumes, parts)
-      await waitForPorts(clusters, record, parts)
-      parts.signal.throwIfAborted()
+      await waitUntilStopped(clusters, 'docker', move.services, deps)
+      await copyVolumesToShoal(clusters.hosts, record.volumes, deps)
+      await waitForPorts(clusters, record, deps)
+      deps.signal.throwIfAborted()
       record = await updateRecord(clusters.docker, record, { phase: 'starting' })
     }
-    parts.report('  starting the services in Shoal')
-    await createServices(clusters, move, parts)
-    await waitUntilRunning(clusters.shoal, record, parts)
+    deps.report('  starting the services in Shoal')
+    await createServices(clusters, move, deps)
+    await waitUntilRunning(clusters.shoal, record, deps)
   } catch (error) {
-    parts.signal.throwIfAborted()
-    throw await rollBackToDocker(clusters, { ...move, record }, error, parts)
+    deps.signal.throwIfAborted()
+    throw await rollBackToDocker(clusters, { ...move, record }, error, deps)
   }
   await updateRecord(clusters.docker, record, { phase: 'adopted' })
-  parts.report(`${titleOf(move)} runs in Shoal (${Math.round((parts.clock.monotonicMs() - beganMs) / 1000)} s)`)
+  deps.report(`${titleOf(move)} runs in Shoal (${Math.round((deps.clock.monotonicMs() - beganMs) / 1000)} s)`)
 }
 
 async function claim({ docker }: Clusters, { record, stacks, services, volumes }: Move): Promise<MoveRecord> {
@@ -56,7 +56,7 @@ async function claim({ docker }: Clusters, { record, stacks, services, volumes }
   return createRecord(docker, { stacks, services: saved, volumes }, { phase: 'stopping', nodes })
 }
 
-async function createServices(clusters: Clusters, move: PreparedMove, parts: AdoptParts): Promise<void> {
+async function createServices(clusters: Clusters, move: PreparedMove, deps: AdoptDeps): Promise<void> {
   const shoal = await readCluster(clusters.shoal)
   const shoalSocket = clusters.hosts[0]?.sockets.shoal ?? ''
   for (const service of move.services) {
@@ -64,10 +64,10 @@ async function createServices(clusters: Clusters, move: PreparedMove, parts: Ado
     if (shoal.services.some(({ Spec }) => Spec?.Name === name)) continue
     const image = move.images.get(name) ?? ''
     const node = stickyNodeOf(service, move.services)
-    if (node !== undefined) await chooseVolumes(clusters, service.volumes, node, parts)
+    if (node !== undefined) await chooseVolumes(clusters, service.volumes, node, deps)
     const pinned = withDataPlacement(service, move.services, move.docker.nodes)
     const body = forShoal(pinned, { docker: move.docker, shoal, image, shoalSocket })
-    await clusters.shoal.json('POST', '/services/create', { body, headers: await parts.registryHeaders(image) })
+    await clusters.shoal.json('POST', '/services/create', { body, headers: await deps.registryHeaders(image) })
   }
 }
 
@@ -75,11 +75,11 @@ async function rollBackToDocker(
   clusters: Clusters,
   move: Move & { readonly record: MoveRecord },
   cause: unknown,
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<ShoalError> {
   const failure = `${titleOf(move)} did not come up in Shoal: ${messageOf(cause)}`
-  parts.report(`  ${failure}; returning it to Docker`)
-  const outcome = await moveToDocker(clusters, move, parts).then(
+  deps.report(`  ${failure}; returning it to Docker`)
+  const outcome = await moveToDocker(clusters, move, deps).then(
     () => 'It runs in Docker again.',
     (error: unknown) => `Its return to Docker is incomplete: ${messageOf(error)}. Run the command again with --back.`,
   )

@@ -2,7 +2,7 @@
 import { addMachines } from '../add-machines.ts'
 import { DEFAULT_CLUSTER_NAME } from '../cluster.ts'
 import { KnownMachines } from '../known-machines.ts'
-import type { MachineParts } from '../machine-parts.ts'
+import type { MachineDeps } from '../machine-parts.ts'
 import { SHOAL_SOCKET, type SshHost } from '../ssh/ssh-host.ts'
 import type { AdoptHost } from './adopt-host.ts'
 import { findShoal } from './connect.ts'
@@ -37,17 +37,17 @@ export async function setUpShoal(
   hosts: readonly SshHost[],
   { nodes, ...settings }: ClusterPlan,
   options: SetUpOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<string | undefined> {
   let { clusterName } = options
   // Without a name, addMachines would join the hosts to the only cluster that this user knows.
   if ((await findShoal(hosts.map(adoptHostOf))) === undefined) {
     clusterName ??= DEFAULT_CLUSTER_NAME
-    if (new KnownMachines(parts.environment).membersOf(clusterName).length > 0)
+    if (new KnownMachines(deps.environment).membersOf(clusterName).length > 0)
       throw refusal(`there is a cluster "${clusterName}" already: give the new one a name with --cluster`)
   }
   const machines = nodes.flatMap(({ hostname, role, address }) =>
     hosts.filter(host => host.hostname === hostname).map(host => ({ host, role, privateAddress: address })),
   )
-  return addMachines(machines, { ...options, ...settings, clusterName, besideDocker: true }, parts)
+  return addMachines(machines, { ...options, ...settings, clusterName, besideDocker: true }, deps)
 }

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import { Limiter } from '../../base/async/limiter.ts'
 import { poll } from '../../base/async/poll.ts'
-import type { AdoptParts } from './adopt-host.ts'
+import type { AdoptDeps } from './adopt-host.ts'
 
 /** Polling is slow on purpose: each poll lists all tasks, which takes CPU time from a small manager. */
 const POLL_MS = 1000
@@ -33,7 +33,7 @@ export async function inParallel<T, R>(items: readonly T[], work: (item: T) => P
  * @returns what was still pending at the timeout; empty on success
  */
 export async function pollPending(
-  { clock, signal }: AdoptParts,
+  { clock, signal }: AdoptDeps,
   timeoutMs: number,
   pending: () => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
@@ -44,11 +44,11 @@ export async function pollPending(
 
 /** As `pollPending`. @throws ShoalError `adopt-timeout` with what is still pending */
 export async function waitFor(
-  parts: AdoptParts,
+  deps: AdoptDeps,
   timeoutMs: number,
   pending: () => Promise<readonly string[]>,
 ): Promise<void> {
-  const left = await pollPending(parts, timeoutMs, pending)
+  const left = await pollPending(deps, timeoutMs, pending)
   if (left.length > 0)
     throw new ShoalError(
       'deadline-exceeded',

@@ -1,5 +1,5 @@
 import { withUnfinishedNote } from '../../base/unfinished.ts'
-import type { AdoptHost, AdoptParts } from './adopt-host.ts'
+import type { AdoptHost, AdoptDeps } from './adopt-host.ts'
 import type { Selection } from './adopt-swarm.ts'
 import { connectDocker, connectShoal, findShoal } from './connect.ts'
 import { moveToDocker } from './move-to-docker.ts'
@@ -13,7 +13,7 @@ import { readStickyVolumes, survey } from './survey.ts'
  * Returns adopted stacks to Docker, with the data that they have now.
  * @throws ShoalError `adopt-refused` if some cannot return, after the others have
  */
-export async function returnSwarm(hosts: readonly AdoptHost[], options: Selection, parts: AdoptParts): Promise<void> {
+export async function returnSwarm(hosts: readonly AdoptHost[], options: Selection, deps: AdoptDeps): Promise<void> {
   const swarm = await connectDocker(hosts)
   const state = await survey(swarm)
   const shoal = await findShoal(swarm.hosts)
@@ -21,20 +21,20 @@ export async function returnSwarm(hosts: readonly AdoptHost[], options: Selectio
   const moves = planMoves(state, options.stacks).flatMap(move =>
     move.record === undefined ? [] : { ...planReturn(move, state, sticky), record: move.record },
   )
-  if (moves.length === 0) return parts.report('Nothing has to return: it runs in Docker.')
+  if (moves.length === 0) return deps.report('Nothing has to return: it runs in Docker.')
   const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
-  for (const move of moves) parts.report(describeReturn(move))
+  for (const move of moves) deps.report(describeReturn(move))
   const possible = moves.filter(({ obstacles }) => obstacles.length === 0)
   if (!options.isCheck && possible.length > 0) {
     await options.confirm('Each stack is down while it returns, and its services and volumes leave Shoal. Go on?')
     for (const move of possible) {
-      parts.report(`\nReturning ${titleOf(move)}`)
+      deps.report(`\nReturning ${titleOf(move)}`)
       const note =
         `${titleOf(move)} may be down until its return is complete: ` +
         'it is stopped in Shoal before it starts in Docker.'
       await withUnfinishedNote(
         () => note,
-        async () => moveToDocker(clusters, move, parts),
+        async () => moveToDocker(clusters, move, deps),
       )
     }
   }

@@ -63,7 +63,7 @@ export interface MachineDriver {
   listTagged(options: DriverOptions, signal: AbortSignal): Promise<readonly TaggedResource[]>
 }
 
-export interface DriverParts {
+export interface DriverDeps {
   /** The environment variables, which are the only source of credentials. */
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly clock: Clock

@@ -2,31 +2,31 @@ import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { NODE_LIMIT_MS, openManager } from '../cluster.ts'
 import type { KnownMachine } from '../known-machines.ts'
-import { waitFor, type MachineParts } from '../machine-parts.ts'
+import { waitFor, type MachineDeps } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 
 /** The API of a cluster whose managers reboot: after a failure it logs in again, to any manager that answers. */
 export class ClusterLink implements AsyncDisposable {
   readonly #cluster: string
-  readonly #parts: MachineParts
+  readonly #deps: MachineDeps
   #members: readonly KnownMachine[]
   #host: SshHost | undefined
 
-  private constructor(cluster: string, members: readonly KnownMachine[], host: SshHost, parts: MachineParts) {
+  private constructor(cluster: string, members: readonly KnownMachine[], host: SshHost, deps: MachineDeps) {
     this.#cluster = cluster
     this.#members = members
     this.#host = host
-    this.#parts = parts
+    this.#deps = deps
   }
 
   /** @throws ShoalError `machine-problems` if no manager answers */
-  static async open(cluster: string, members: readonly KnownMachine[], parts: MachineParts): Promise<ClusterLink> {
-    return new ClusterLink(cluster, members, await openManager(cluster, members, parts), parts)
+  static async open(cluster: string, members: readonly KnownMachine[], deps: MachineDeps): Promise<ClusterLink> {
+    return new ClusterLink(cluster, members, await openManager(cluster, members, deps), deps)
   }
 
   /** Makes one attempt. A failure closes the connection, so that the next attempt reconnects. */
   async try<T>(call: (api: ApiClient) => Promise<T>): Promise<T> {
-    this.#host ??= await openManager(this.#cluster, this.#members, this.#parts)
+    this.#host ??= await openManager(this.#cluster, this.#members, this.#deps)
     try {
       return await call(this.#host.api())
     } catch (error) {
@@ -37,7 +37,7 @@ export class ClusterLink implements AsyncDisposable {
 
   /** Repeats the call until it returns a value. @throws ShoalError `machine-timeout` */
   async until<T>(what: string, probe: (api: ApiClient) => Promise<T | undefined>, limitMs = NODE_LIMIT_MS): Promise<T> {
-    return waitFor(what, limitMs, this.#parts, async () => this.try(probe))
+    return waitFor(what, limitMs, this.#deps, async () => this.try(probe))
   }
 
   async get<P extends string>(

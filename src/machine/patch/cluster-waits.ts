@@ -8,7 +8,7 @@ import { poll } from '../../base/async/poll.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { readTroubles } from '../../client/read-troubles.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS } from '../cluster.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import type { ClusterLink } from './cluster-link.ts'
 import { volumesOn } from './outages.ts'
 
@@ -18,7 +18,7 @@ const REPORT_MS = 60_000
 const STABLE_POLLS = 3
 const ENDED = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
 
-export interface WaitParts extends MachineParts {
+export interface WaitDeps extends MachineDeps {
   readonly link: ClusterLink
   /** Kinds and ids of troubles that do not count. */
   readonly ignored: readonly string[]
@@ -49,24 +49,24 @@ export async function findBlockers(api: ApiClient, ignored: readonly string[]): 
 }
 
 /** The services not to wait for if an open trouble is ignored: its subject, and all that already lack tasks. */
-export async function findExcused(api: ApiClient, ignored: readonly string[]): Promise<WaitParts['excused']> {
+export async function findExcused(api: ApiClient, ignored: readonly string[]): Promise<WaitDeps['excused']> {
   const troubles = (await readTroubles(api)).Troubles.filter(each => !each.IsEvent && isIgnored(each, ignored))
   const short = troubles.length === 0 ? [] : await underReplicatedServices(api)
   return new Set([...troubles.map(({ Subject }) => Subject.ID), ...short.map(({ ID }) => ID)])
 }
 
-export async function awaitNoBlockers(parts: WaitParts): Promise<void> {
+export async function awaitNoBlockers(deps: WaitDeps): Promise<void> {
   await waitUntilStable(
     'the troubles to end',
     NODE_LIMIT_MS,
-    parts,
-    async api => (await findBlockers(api, parts.ignored))[0],
+    deps,
+    async api => (await findBlockers(api, deps.ignored))[0],
     1,
   )
 }
 
-export async function awaitNode(name: string, nodeId: string, parts: WaitParts): Promise<void> {
-  await waitUntilStable(`${name} to join its cluster`, NODE_LIMIT_MS, parts, async api =>
+export async function awaitNode(name: string, nodeId: string, deps: WaitDeps): Promise<void> {
+  await waitUntilStable(`${name} to join its cluster`, NODE_LIMIT_MS, deps, async api =>
     isNodeReady(await api.get(`/nodes/${nodeId}`)) ? undefined : 'it is not ready',
   )
 }
@@ -75,32 +75,32 @@ export async function awaitNode(name: string, nodeId: string, parts: WaitParts):
  * Waits until the node's volumes have moved or are stuck, its tasks have ended, and their scheduled replacements run.
  * @throws ShoalError `machine-problems` on a crash loop: the tasks may need something that only this node has
  */
-export async function awaitDrain(name: string, nodeId: string, parts: WaitParts): Promise<void> {
+export async function awaitDrain(name: string, nodeId: string, deps: WaitDeps): Promise<void> {
   let [reported, crashing] = ['', '']
-  await waitUntilStable(`the drain of ${name}`, parts.timeoutMs, parts, async api => {
+  await waitUntilStable(`the drain of ${name}`, deps.timeoutMs, deps, async api => {
     const { Troubles } = await readTroubles(api)
-    const loop = Troubles.find(each => each.Kind === 'crash-loop' && !isIgnored(each, parts.ignored))
+    const loop = Troubles.find(each => each.Kind === 'crash-loop' && !isIgnored(each, deps.ignored))
     if (loop !== undefined) crashing = `${loop.Title}. ${loop.Cause}`
     if (crashing !== '') return undefined
     const leaving = volumesOn(await api.get('/shoal/volumes'), nodeId).filter(({ Stuck }) => !Stuck)
     if (leaving.length > 0) {
       const failure = leaving.find(({ MoveFailure }) => MoveFailure)?.MoveFailure?.Message
       const text = `moving ${someNames(leaving.map(({ Name }) => Name))}${failure ? `; last failure: ${failure}` : ''}`
-      if (text !== reported) parts.report(name, 'drain', (reported = text))
+      if (text !== reported) deps.report(name, 'drain', (reported = text))
       return text
     }
     const tasks = await api.get('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
     const left = tasks.filter(({ ServiceID, Status }) => ServiceID && !ENDED.includes(Status?.State ?? ''))
     return left.some(({ Status }) => Status?.State !== 'pending')
       ? 'it still has tasks'
-      : startingServices(api, parts.excused, true)
+      : startingServices(api, deps.excused, true)
   })
   if (crashing !== '') throw machineProblem(`${name}: its drain was given up. ${crashing}`)
 }
 
 /** Waits until all desired tasks are running, except those of excused services. */
-export async function awaitServices(parts: WaitParts): Promise<void> {
-  await waitUntilStable('the services', parts.timeoutMs, parts, api => startingServices(api, parts.excused, false))
+export async function awaitServices(deps: WaitDeps): Promise<void> {
+  await waitUntilStable('the services', deps.timeoutMs, deps, api => startingServices(api, deps.excused, false))
 }
 
 /** Services, not jobs, with fewer tasks than they should run. */
@@ -136,7 +136,7 @@ async function startingServices(
 async function waitUntilStable(
   what: string,
   timeoutMs: number,
-  { link, clock, signal, report }: WaitParts,
+  { link, clock, signal, report }: WaitDeps,
   findUnmet: (api: ApiClient) => Promise<string | undefined>,
   polls = STABLE_POLLS,
 ): Promise<void> {

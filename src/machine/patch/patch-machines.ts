@@ -2,12 +2,12 @@ import type { Node } from '../../api/engine/swarm-json.ts'
 import { counted, someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { nameOfNode, NODE_LIMIT_MS } from '../cluster.ts'
 import { KnownMachines, type KnownMachine } from '../known-machines.ts'
-import { machineProblem, onAll, refuse, waitFor, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, onAll, refuse, waitFor, type MachineDeps } from '../machine-parts.ts'
 import { SshHost } from '../ssh/ssh-host.ts'
 import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { upgradeOrder } from '../upgrade-machines.ts'
 import { ClusterLink } from './cluster-link.ts'
-import { awaitNoBlockers, awaitServices, findBlockers, findExcused, type WaitParts } from './cluster-waits.ts'
+import { awaitNoBlockers, awaitServices, findBlockers, findExcused, type WaitDeps } from './cluster-waits.ts'
 import { isMarked } from './node-mark.ts'
 import { findOutages } from './outages.ts'
 import { STANDALONE_OUTAGE, patchAlone, patchNode, willReboot, type Patch, type RebootPolicy } from './patch-node.ts'
@@ -33,28 +33,28 @@ type Outage = readonly [machine: KnownMachine, note: string]
 export async function patchMachines(
   machines: readonly KnownMachine[],
   options: PatchOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<boolean> {
-  const known = new KnownMachines(parts.environment)
+  const known = new KnownMachines(deps.environment)
   let hasWork = false
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
     const chosen = machines.filter(({ Cluster }) => Cluster === cluster)
     if (cluster === undefined) {
-      hasWork = (await patchStandalone(chosen, options, parts)) || hasWork
+      hasWork = (await patchStandalone(chosen, options, deps)) || hasWork
       continue
     }
     const members = known.membersOf(cluster)
-    await using link = await ClusterLink.open(cluster, members, parts)
+    await using link = await ClusterLink.open(cluster, members, deps)
     const excused = await link.try(api => findExcused(api, options.ignored))
-    hasWork = (await patchCluster(chosen, members, options, { ...parts, ...options, link, excused })) || hasWork
+    hasWork = (await patchCluster(chosen, members, options, { ...deps, ...options, link, excused })) || hasWork
   }
   return hasWork
 }
 
-async function patchStandalone(machines: readonly KnownMachine[], options: PatchOptions, parts: MachineParts) {
-  const patches = await plan(machines, [], options, parts)
+async function patchStandalone(machines: readonly KnownMachine[], options: PatchOptions, deps: MachineDeps) {
+  const patches = await plan(machines, [], options, deps)
   const outages = patches.filter(willReboot).map(({ machine }): Outage => [machine, STANDALONE_OUTAGE])
-  if (await mayBegin(outages, options, parts)) for (const patch of patches) await patchAlone(patch, parts)
+  if (await mayBegin(outages, options, deps)) for (const patch of patches) await patchAlone(patch, deps)
   return patches.length > 0
 }
 
@@ -62,16 +62,16 @@ async function patchCluster(
   chosen: readonly KnownMachine[],
   members: readonly KnownMachine[],
   options: PatchOptions,
-  parts: WaitParts,
+  deps: WaitDeps,
 ): Promise<boolean> {
-  const { link } = parts
+  const { link } = deps
   const nodes = await link.get('/nodes')
   const machineOf = ({ ID }: Node): KnownMachine | undefined => members.find(({ NodeID }) => NodeID === ID)
   const unfinished = nodes.filter(isMarked).flatMap(node => machineOf(node) ?? [])
   checkMembership(chosen, nodes, members)
   if (chosen.length === members.length)
     for (const node of nodes.filter(each => machineOf(each) === undefined))
-      parts.report(nameOfNode(node), 'plan', 'left out: it is no machine here; "shoal machine add" makes it one')
+      deps.report(nameOfNode(node), 'plan', 'left out: it is no machine here; "shoal machine add" makes it one')
   // An unfinished node is out of service already, and may be the cause of the troubles.
   const blockers = unfinished.length > 0 ? [] : await link.try(api => findBlockers(api, options.ignored))
   if (blockers.length > 0)
@@ -83,11 +83,11 @@ async function patchCluster(
     ...unfinished,
     ...upgradeOrder(chosen, nodes).filter(({ Name }) => !unfinished.some(each => each.Name === Name)),
   ]
-  const patches = await plan(all, unfinished, options, parts)
+  const patches = await plan(all, unfinished, options, deps)
   const outages: Outage[] = []
   for (const { machine } of patches.filter(willReboot))
     for (const note of (await findOutages(link, machine.NodeID ?? '')).notes) outages.push([machine, note])
-  if (await mayBegin(outages, options, parts)) await patchInTurn(patches, unfinished, parts)
+  if (await mayBegin(outages, options, deps)) await patchInTurn(patches, unfinished, deps)
   return patches.length > 0
 }
 
@@ -107,20 +107,20 @@ function checkMembership(chosen: readonly KnownMachine[], nodes: readonly Node[]
   ])
 }
 
-async function patchInTurn(patches: readonly Patch[], unfinished: readonly KnownMachine[], parts: WaitParts) {
+async function patchInTurn(patches: readonly Patch[], unfinished: readonly KnownMachine[], deps: WaitDeps) {
   const left = new Map(patches.map(patch => [patch.machine, patch]))
   for (;;) {
     // The leader may have changed.
-    const [next] = upgradeOrder([...left.keys()], await parts.link.get('/nodes'))
+    const [next] = upgradeOrder([...left.keys()], await deps.link.get('/nodes'))
     const resumed = unfinished.find(machine => left.has(machine))
     const patch = next && left.get(resumed ?? next)
     if (patch === undefined) return
     if (resumed === undefined) {
       // An interrupted run may not have seen its last node's tasks come back.
-      if (left.size === patches.length) await awaitServices(parts)
-      await awaitNoBlockers(parts)
+      if (left.size === patches.length) await awaitServices(deps)
+      await awaitNoBlockers(deps)
     }
-    await patchNode(patch, patch.machine.NodeID ?? '', parts)
+    await patchNode(patch, patch.machine.NodeID ?? '', deps)
     left.delete(patch.machine)
   }
 }
@@ -130,12 +130,12 @@ async function plan(
   machines: readonly KnownMachine[],
   unfinished: readonly KnownMachine[],
   { reboot, confirm }: PatchOptions,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<readonly Patch[]> {
   const patches = await onAll(machines, async (machine): Promise<Patch> => {
-    const open = async (): Promise<SshHost> => SshHost.open(parseSshTarget(machine.SSH), parts)
+    const open = async (): Promise<SshHost> => SshHost.open(parseSshTarget(machine.SSH), deps)
     const mayBoot = unfinished.includes(machine)
-    await using host = await (mayBoot ? waitFor(`${machine.Name} to boot`, NODE_LIMIT_MS, parts, open) : open())
+    await using host = await (mayBoot ? waitFor(`${machine.Name} to boot`, NODE_LIMIT_MS, deps, open) : open())
     return { machine, reboot, confirm, ...(await listUpdates(host)) }
   })
   return patches.filter(patch => {
@@ -146,12 +146,12 @@ async function plan(
       ...(willReboot(patch) ? [`reboot${rebootReason === undefined ? '' : ` for ${rebootReason}`}`] : []),
     ]
     const idle = rebootReason === undefined ? 'up to date' : `up to date, but needs a reboot for ${rebootReason}`
-    parts.report(machine.Name, 'plan', steps.join(', ') || idle)
+    deps.report(machine.Name, 'plan', steps.join(', ') || idle)
     return steps.length > 0
   })
 }
 
-async function mayBegin(outages: readonly Outage[], options: PatchOptions, parts: MachineParts): Promise<boolean> {
-  for (const [{ Name }, note] of outages) parts.report(Name, 'outage', `during its reboot ${note}`)
+async function mayBegin(outages: readonly Outage[], options: PatchOptions, deps: MachineDeps): Promise<boolean> {
+  for (const [{ Name }, note] of outages) deps.report(Name, 'outage', `during its reboot ${note}`)
   return !options.isDryRun && (outages.length === 0 || options.confirm())
 }

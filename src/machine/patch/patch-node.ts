@@ -3,11 +3,11 @@ import { storedVolumeSettings } from '../../api/swarm/volume/volume-labels.ts'
 import { withUnfinishedNote } from '../../base/unfinished.ts'
 import { isNodeReady, readMembership } from '../cluster.ts'
 import type { KnownMachine } from '../known-machines.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import { restartMachine } from '../power-machine.ts'
 import { SshHost } from '../ssh/ssh-host.ts'
 import { parseSshTarget } from '../ssh/ssh-target.ts'
-import { awaitDrain, awaitNode, awaitServices, type WaitParts } from './cluster-waits.ts'
+import { awaitDrain, awaitNode, awaitServices, type WaitDeps } from './cluster-waits.ts'
 import { NodeMark } from './node-mark.ts'
 import { findOutages, hasAutolock, volumesOn, type Outages } from './outages.ts'
 import { installUpdates, type SystemUpdates } from './system-updates.ts'
@@ -29,34 +29,34 @@ export function willReboot({ reboot, rebootReason }: Pick<Patch, 'reboot' | 'reb
 }
 
 /** Patches a machine that is in no cluster. */
-export async function patchAlone(patch: Patch, parts: MachineParts): Promise<void> {
-  if (await install(patch, [STANDALONE_OUTAGE], parts)) await reboot(patch.machine, parts)
-  parts.report(patch.machine.Name, 'patch', 'done')
+export async function patchAlone(patch: Patch, deps: MachineDeps): Promise<void> {
+  if (await install(patch, [STANDALONE_OUTAGE], deps)) await reboot(patch.machine, deps)
+  deps.report(patch.machine.Name, 'patch', 'done')
 }
 
 /** Takes a node out of service, patches it, and puts it back. */
-export async function patchNode(patch: Patch, nodeId: string, parts: WaitParts): Promise<void> {
-  await parts.link.avoid(patch.machine)
-  const outages = await findOutages(parts.link, nodeId)
-  const mark = await NodeMark.take(parts.link, nodeId)
+export async function patchNode(patch: Patch, nodeId: string, deps: WaitDeps): Promise<void> {
+  await deps.link.avoid(patch.machine)
+  const outages = await findOutages(deps.link, nodeId)
+  const mark = await NodeMark.take(deps.link, nodeId)
   await withUnfinishedNote(
     () =>
       mark.isHeld ? `${patch.machine.Name} stays out of service until "shoal machine patch" has finished it.` : '',
-    async () => patchMarked(patch, { nodeId, mark, ...outages }, parts),
+    async () => patchMarked(patch, { nodeId, mark, ...outages }, deps),
   )
 }
 
 async function patchMarked(
   patch: Patch,
   { nodeId, mark, isAlone, hasFixedTasks, notes }: Outages & { readonly nodeId: string; readonly mark: NodeMark },
-  parts: WaitParts,
+  deps: WaitDeps,
 ): Promise<void> {
-  const { report } = parts
+  const { report } = deps
   const { Name } = patch.machine
   const drain = async (): Promise<void> => {
     await mark.drain()
     report(Name, 'drain', 'begun')
-    await awaitDrain(Name, nodeId, parts)
+    await awaitDrain(Name, nodeId, deps)
     report(Name, 'drain', 'done')
   }
   let mustReboot: boolean
@@ -65,49 +65,49 @@ async function patchMarked(
     const isDrainedFirst = !isAlone && !hasFixedTasks && (patch.packages.length > 0 || willReboot(patch))
     if (isDrainedFirst) await drain()
     await mark.check()
-    mustReboot = await install(patch, notes, parts)
+    mustReboot = await install(patch, notes, deps)
     if (mustReboot && !isAlone && !isDrainedFirst) await drain()
-    if (mustReboot) await checkRebootIsSafe(Name, nodeId, parts)
+    if (mustReboot) await checkRebootIsSafe(Name, nodeId, deps)
     await mark.check()
   } catch (error) {
     // The node still works, so return it to service now rather than when somebody reads the error.
-    if (!parts.signal.aborted) await mark.release().catch(() => undefined)
+    if (!deps.signal.aborted) await mark.release().catch(() => undefined)
     throw error
   }
-  if (mustReboot) await rebootNode(patch.machine, parts)
-  await awaitNode(Name, nodeId, parts)
+  if (mustReboot) await rebootNode(patch.machine, deps)
+  await awaitNode(Name, nodeId, deps)
   await mark.release()
-  await awaitServices(parts)
+  await awaitServices(deps)
   report(Name, 'patch', `done, its availability is ${mark.availability} again`)
 }
 
 /** Installs the updates. @param outages what a reboot would interrupt @returns whether to reboot */
-async function install(patch: Patch, outages: readonly string[], parts: MachineParts): Promise<boolean> {
+async function install(patch: Patch, outages: readonly string[], deps: MachineDeps): Promise<boolean> {
   const { machine, packages } = patch
   let { rebootReason } = patch
   if (packages.length > 0) {
-    await using host = await SshHost.open(parseSshTarget(machine.SSH), parts)
-    parts.report(machine.Name, 'update', `installing ${counted(packages.length, 'package')}`)
+    await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
+    deps.report(machine.Name, 'update', `installing ${counted(packages.length, 'package')}`)
     rebootReason = await installUpdates(host)
   }
   const isWanted = willReboot({ ...patch, rebootReason })
   // A package has asked for a reboot that the plan did not show.
   const unconfirmed = isWanted && !willReboot(patch) ? outages : []
-  for (const note of unconfirmed) parts.report(machine.Name, 'outage', `it needs a reboot, during which ${note}`)
+  for (const note of unconfirmed) deps.report(machine.Name, 'outage', `it needs a reboot, during which ${note}`)
   const isAgreed = isWanted && (unconfirmed.length === 0 || (await patch.confirm()))
   if (!isAgreed && rebootReason !== undefined)
-    parts.report(machine.Name, 'reboot', `left out, but needed for ${rebootReason}`)
+    deps.report(machine.Name, 'reboot', `left out, but needed for ${rebootReason}`)
   return isAgreed
 }
 
-async function reboot(machine: KnownMachine, parts: MachineParts): Promise<void> {
-  parts.report(machine.Name, 'reboot', 'begun')
-  await restartMachine(machine, parts)
-  parts.report(machine.Name, 'reboot', 'done')
+async function reboot(machine: KnownMachine, deps: MachineDeps): Promise<void> {
+  deps.report(machine.Name, 'reboot', 'begun')
+  await restartMachine(machine, deps)
+  deps.report(machine.Name, 'reboot', 'done')
 }
 
 /** A reboot must cost neither the quorum nor data, whatever troubles are ignored. */
-async function checkRebootIsSafe(name: string, nodeId: string, { link }: WaitParts): Promise<void> {
+async function checkRebootIsSafe(name: string, nodeId: string, { link }: WaitDeps): Promise<void> {
   const managers = (await link.get('/nodes')).filter(({ Spec }) => Spec?.Role === 'manager')
   const others = managers.filter(({ ID }) => ID !== nodeId)
   if (
@@ -126,12 +126,12 @@ async function checkRebootIsSafe(name: string, nodeId: string, { link }: WaitPar
     )
 }
 
-async function rebootNode(machine: KnownMachine, parts: WaitParts): Promise<void> {
-  const { link } = parts
+async function rebootNode(machine: KnownMachine, deps: WaitDeps): Promise<void> {
+  const { link } = deps
   const key = (await hasAutolock(link)) ? await link.get('/swarm/unlockkey') : undefined
   await link.avoid(machine)
-  await reboot(machine, parts)
+  await reboot(machine, deps)
   if (key === undefined) return
-  await using host = await SshHost.open(parseSshTarget(machine.SSH), parts)
+  await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
   if ((await readMembership(host)).LocalNodeState === 'locked') await host.api().post('/swarm/unlock', key)
 }

@@ -12,7 +12,7 @@ import { requestImageApi } from './swarm-images.ts'
 
 const GZIP = { level: constants.Z_BEST_SPEED, chunkSize: 256 * 1024 }
 
-export interface PushParts {
+export interface PushDeps {
   /** The engine that has the image. */
   readonly source: ApiClient
   /** A manager of the swarm. */
@@ -35,8 +35,8 @@ export interface PushResult extends PushImageResponse {
  * Sends a manager the layers of an image that it lacks, and has the swarm record the image.
  * @throws ShoalError `bad-usage`, `unusable-image-archive`, `api-error`
  */
-export async function pushImage(reference: string, parts: PushParts): Promise<PushResult> {
-  const { source, target, signal } = parts
+export async function pushImage(reference: string, deps: PushDeps): Promise<PushResult> {
+  const { source, target, signal } = deps
   const parsed = parseReference(reference)
   const name = familiarKey(referenceKey(parsed))
   if (parsed.digest !== undefined)
@@ -55,14 +55,14 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
     // By id, because the tag may move meanwhile.
     const archive = await source.stream('GET', `/images/${encodeURIComponent(config)}/get`, ofSource)
     const send = async (digest: string, content: AsyncIterable<Uint8Array>): Promise<void> => {
-      const bytes = await sendBlob(digest, content, parts)
+      const bytes = await sendBlob(digest, content, deps)
       sentBytes += bytes
-      parts.onLayer(digest, bytes)
+      deps.onLayer(digest, bytes)
     }
     const documents = await sendLayers(archive, { layers, wanted, send }).finally(() => archive.destroy())
     const bytes = findConfig(documents, image)
     config = sha256Digest(bytes)
-    if ((await findMissing([config])).length > 0) sentBytes += await sendBlob(config, [bytes], parts)
+    if ((await findMissing([config])).length > 0) sentBytes += await sendBlob(config, [bytes], deps)
   }
   const body = { Name: name, Config: config }
   const recorded = await requestImageApi(target, 'POST', '/swarm/images', { body, signal })
@@ -77,7 +77,7 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
 export async function sendBlob(
   digest: string,
   content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { target, signal }: Pick<PushParts, 'target' | 'signal'>,
+  { target, signal }: Pick<PushDeps, 'target' | 'signal'>,
   stack?: string,
 ): Promise<number> {
   const gzip = createGzip(GZIP)

@@ -3,7 +3,7 @@ import { VERSION } from '../../base/version.ts'
 import { variable } from '../../client/environment.ts'
 import { fetchFile } from '../../system/outgoing-http.ts'
 import { sha256Hex } from '../../system/sha256.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import { RELEASE_SITE, type ReleaseSite } from './release-site.ts'
 import { isSignedBy } from './signature.ts'
 
@@ -25,7 +25,7 @@ export class Release {
    * @returns undefined for a build that is no release
    * @throws ShoalError `machine-problems` if such a build is given a mirror
    */
-  static own({ environment, signal }: Pick<MachineParts, 'environment' | 'signal'>): Release | undefined {
+  static own({ environment, signal }: Pick<MachineDeps, 'environment' | 'signal'>): Release | undefined {
     const mirror = variable(environment, MIRROR)?.replace(/\/+$/, '')
     if (RELEASE_SITE !== undefined) return new Release({ ...RELEASE_SITE, url: mirror ?? RELEASE_SITE.url }, signal)
     if (mirror === undefined) return undefined

@@ -1,12 +1,12 @@
 import type { Readable } from 'node:stream'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { runProgram, isStartError, type ProgramResult } from '../../system/run-program.ts'
-import type { MachineParts } from '../machine-parts.ts'
+import type { MachineDeps } from '../machine-parts.ts'
 
 /** Runs ssh or another program that the user must have installed. @throws ShoalError `program-missing` */
 export async function runTool(
   words: readonly string[],
-  { environment, signal }: Pick<MachineParts, 'environment' | 'signal'>,
+  { environment, signal }: Pick<MachineDeps, 'environment' | 'signal'>,
   input: string | Readable = '',
 ): Promise<ProgramResult> {
   try {

@@ -1,13 +1,13 @@
 import { homedir } from 'node:os'
-import type { MachineParts } from '../machine-parts.ts'
+import type { MachineDeps } from '../machine-parts.ts'
 import { runTool } from './run-tool.ts'
 import { loginArguments, type SshTarget } from './ssh-target.ts'
 
 const SSH_PORT = 22
 
 /** The values of a lower-case key in the user's SSH configuration for a target, with `~` expanded. */
-export async function sshSettings(key: string, target: SshTarget, parts: MachineParts): Promise<readonly string[]> {
-  const { stdout } = await runTool(['ssh', '-G', ...loginArguments(target)], parts)
+export async function sshSettings(key: string, target: SshTarget, deps: MachineDeps): Promise<readonly string[]> {
+  const { stdout } = await runTool(['ssh', '-G', ...loginArguments(target)], deps)
   return valuesOf(key, stdout).map(value => value.replace(/^~(?=[\\/])/, homedir))
 }
 
@@ -21,9 +21,9 @@ export function valuesOf(key: string, settings: string): readonly string[] {
 }
 
 /** Resolves the aliases of this user's SSH configuration, so that the target also works for other users. */
-export async function resolveTarget(target: SshTarget, parts: MachineParts): Promise<SshTarget> {
+export async function resolveTarget(target: SshTarget, deps: MachineDeps): Promise<SshTarget> {
   const [host = target.host, user = target.user, port] = await Promise.all(
-    ['hostname', 'user', 'port'].map(async key => (await sshSettings(key, target, parts))[0]),
+    ['hostname', 'user', 'port'].map(async key => (await sshSettings(key, target, deps))[0]),
   )
   return {
     host,
@@ -33,11 +33,11 @@ export async function resolveTarget(target: SshTarget, parts: MachineParts): Pro
 }
 
 /** Removes a host from known_hosts: providers give old addresses to new machines. @returns whether it was there */
-export async function forgetHostKey(target: SshTarget, parts: MachineParts): Promise<boolean> {
+export async function forgetHostKey(target: SshTarget, deps: MachineDeps): Promise<boolean> {
   let wasKnown = false
-  for (const file of await sshSettings('userknownhostsfile', target, parts)) {
-    if ((await runTool(['ssh-keygen', '-F', target.host, '-f', file], parts)).status !== 0) continue
-    await runTool(['ssh-keygen', '-R', target.host, '-f', file], parts)
+  for (const file of await sshSettings('userknownhostsfile', target, deps)) {
+    if ((await runTool(['ssh-keygen', '-F', target.host, '-f', file], deps)).status !== 0) continue
+    await runTool(['ssh-keygen', '-R', target.host, '-f', file], deps)
     wasKnown = true
   }
   return wasKnown

@@ -8,7 +8,7 @@ import { ApiClient } from '../../client/api-client.ts'
 import { shellQuote } from '../../client/shell-quote.ts'
 import { makeSocketFolder } from '../../client/socket-folder.ts'
 import { STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import { loginError } from './login-error.ts'
 import { programMissing, runTool } from './run-tool.ts'
 import { describeTarget, loginArguments, type SshTarget } from './ssh-target.ts'
@@ -43,22 +43,22 @@ export class SshHost implements AsyncDisposable {
   readonly target: SshTarget
   readonly login: Login
   readonly #master: Master
-  readonly #parts: MachineParts
+  readonly #deps: MachineDeps
   readonly #clients = new Map<string, ApiClient>()
 
-  private constructor(target: SshTarget, login: Login, master: Master, parts: MachineParts) {
+  private constructor(target: SshTarget, login: Login, master: Master, deps: MachineDeps) {
     this.target = target
     this.login = login
     this.#master = master
-    this.#parts = parts
+    this.#deps = deps
   }
 
   /** @throws ShoalError `ssh-login-failed`, `program-missing`; `machine-problems` if the user cannot become root */
-  static async open(target: SshTarget, parts: MachineParts, options: LoginOptions = {}): Promise<SshHost> {
-    const master = startMaster(target, parts, options)
+  static async open(target: SshTarget, deps: MachineDeps, options: LoginOptions = {}): Promise<SshHost> {
+    const master = startMaster(target, deps, options)
     try {
-      const greeting = await abortable(greetingOf(master.child, target), parts.signal)
-      const host = new SshHost(target, readGreeting(greeting, describeTarget(target)), master, parts)
+      const greeting = await abortable(greetingOf(master.child, target), deps.signal)
+      const host = new SshHost(target, readGreeting(greeting, describeTarget(target)), master, deps)
       if (master.socket === undefined) await host.#checkBatchLogin()
       return host
     } catch (error) {
@@ -73,7 +73,7 @@ export class SshHost implements AsyncDisposable {
 
   /** Runs a POSIX shell script as root, with `set -e`; returns its output. @throws ShoalError `ssh-command-failed` */
   async run(script: string, { input }: { readonly input?: string | Readable } = {}): Promise<string> {
-    const { status, stdout, stderr } = await runTool(['ssh', ...this.#arguments(script)], this.#parts, input)
+    const { status, stdout, stderr } = await runTool(['ssh', ...this.#arguments(script)], this.#deps, input)
     if (status === 0) return stdout.trim()
     throw new ShoalError('unknown', 'ssh-command-failed', `${this.hostname}: ${stderr || `exit status ${status}`}`)
   }
@@ -94,7 +94,7 @@ export class SshHost implements AsyncDisposable {
   }
 
   async #checkBatchLogin(): Promise<void> {
-    const { status, stderr } = await runTool(['ssh', ...this.#arguments('true')], this.#parts)
+    const { status, stderr } = await runTool(['ssh', ...this.#arguments('true')], this.#deps)
     if (status !== 0) throw loginError(this.target, stderr)
   }
 
@@ -115,7 +115,7 @@ interface Master {
   readonly socket: string | undefined
 }
 
-function startMaster(target: SshTarget, { environment }: MachineParts, { isNew, isBatch }: LoginOptions): Master {
+function startMaster(target: SshTarget, { environment }: MachineDeps, { isNew, isBatch }: LoginOptions): Master {
   const socket = process.platform === 'win32' ? undefined : join(makeSocketFolder(), 's')
   const options = asOptions([
     ...(socket === undefined

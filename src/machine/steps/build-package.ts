@@ -8,7 +8,7 @@ import { variable } from '../../client/environment.ts'
 import { replaceFile } from '../../system/replace-file.ts'
 import { sha256Hex } from '../../system/sha256.ts'
 import { packTar } from '../../system/tar.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import { packageName } from '../release/package-names.ts'
 import { runTool } from '../ssh/run-tool.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
@@ -48,10 +48,10 @@ export function findBuildRoot(): string | undefined {
 export async function buildPackage(
   { host, facts: { architecture, freeMib }, cluster }: BuildRequest,
   { root, work }: { readonly root: string; readonly work: string },
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<string> {
-  const source = await openSource(root, work, parts)
-  const file = join(cacheFolder(cluster ?? host.hostname, source, parts), packageName('apt', architecture))
+  const source = await openSource(root, work, deps)
+  const file = join(cacheFolder(cluster ?? host.hostname, source, deps), packageName('apt', architecture))
   if (existsSync(file)) return file
   if (freeMib < BUILD_MIB)
     throw machineProblem(
@@ -59,9 +59,9 @@ export async function buildPackage(
         'Make room in /usr and /var, or name a package with --package',
     )
   const downloads = join(work, architecture)
-  parts.report(host.hostname, 'package', `downloading Node.js for ${architecture} to this computer`)
-  await runScript([join(source, 'deploy/package/download.mjs'), architecture, downloads], parts)
-  parts.report(host.hostname, 'package', 'building it on the server, which can take a few minutes')
+  deps.report(host.hostname, 'package', `downloading Node.js for ${architecture} to this computer`)
+  await runScript([join(source, 'deploy/package/download.mjs'), architecture, downloads], deps)
+  deps.report(host.hostname, 'package', 'building it on the server, which can take a few minutes')
   const script = withArguments(PACKAGE_MANAGER + BUILD, architecture)
   const encoded = await host.run(script, { input: packFolders({ source, downloads }) })
   mkdirSync(dirname(file), { recursive: true })
@@ -69,20 +69,20 @@ export async function buildPackage(
   return file
 }
 
-async function openSource(root: string, work: string, parts: MachineParts): Promise<string> {
+async function openSource(root: string, work: string, deps: MachineDeps): Promise<string> {
   if (!existsSync(join(root, SOURCE_SCRIPT))) return join(root, INSTALLED_SOURCE)
   const source = join(work, 'source')
-  if (!existsSync(source)) await runScript([join(root, SOURCE_SCRIPT), source], parts)
+  if (!existsSync(source)) await runScript([join(root, SOURCE_SCRIPT), source], deps)
   return source
 }
 
-async function runScript(words: readonly string[], parts: MachineParts): Promise<void> {
-  const { status, stdout, stderr } = await runTool([process.execPath, ...words], parts)
+async function runScript(words: readonly string[], deps: MachineDeps): Promise<void> {
+  const { status, stdout, stderr } = await runTool([process.execPath, ...words], deps)
   if (status !== 0) throw machineProblem(`cannot prepare the package on this computer:\n${stdout}${stderr}`)
 }
 
 /** Builds of one version differ, so the folder is named after the source's contents. */
-function cacheFolder(owner: string, source: string, { environment }: MachineParts): string {
+function cacheFolder(owner: string, source: string, { environment }: MachineDeps): string {
   const digests = listFiles(source).map(name => `${sha256Hex(readFileSync(join(source, name)))} ${name}`)
   const cache = variable(environment, 'XDG_CACHE_HOME') ?? join(homedir(), '.cache')
   return join(cache, 'shoal/packages', sha256Hex([owner, ...digests].join('\n')).slice(0, 16))

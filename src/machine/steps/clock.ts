@@ -1,5 +1,5 @@
 import { installCommand, type Family } from '../../base/host-needs.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts } from './host-facts.ts'
 
@@ -16,7 +16,7 @@ const TIME_SERVICE: Readonly<Record<Family, string>> = { apt: 'systemd-timesyncd
 /** How far the host's clock is ahead of this computer's, and the error of that: half the round trip. */
 export async function clockOffset(
   host: SshHost,
-  { clock }: MachineParts,
+  { clock }: MachineDeps,
 ): Promise<{ readonly aheadMs: number; readonly errorMs: number }> {
   const beforeMs = clock.nowMs()
   const there = readTime(await host.run(PRINT_TIME))
@@ -36,18 +36,18 @@ export function readTime(printed: string): { readonly ms: number; readonly error
  * @param mayChange start its time service if the clock is off
  * @throws ShoalError `machine-problems`
  */
-export async function checkClock(host: SshHost, mayChange: boolean, parts: MachineParts): Promise<string> {
+export async function checkClock(host: SshHost, mayChange: boolean, deps: MachineDeps): Promise<string> {
   const measure = async (): Promise<number> => {
-    const { aheadMs, errorMs } = await clockOffset(host, parts)
+    const { aheadMs, errorMs } = await clockOffset(host, deps)
     return Math.abs(aheadMs) - errorMs > SKEW_NOTICE_MS ? aheadMs : 0
   }
   let aheadMs = await measure()
   if (aheadMs === 0) return ''
   const note = `clock ${describeOffset(aheadMs)}`
   const isStarted = mayChange && (await host.run('! timedatectl set-ntp true 2>/dev/null || echo yes')) === 'yes'
-  const endMs = parts.clock.monotonicMs() + (isStarted ? SYNC_LIMIT_MS : 0)
-  while (Math.abs(aheadMs) > SKEW_MAX_MS && parts.clock.monotonicMs() < endMs) {
-    await parts.clock.sleep(SYNC_POLL_MS, parts.signal)
+  const endMs = deps.clock.monotonicMs() + (isStarted ? SYNC_LIMIT_MS : 0)
+  while (Math.abs(aheadMs) > SKEW_MAX_MS && deps.clock.monotonicMs() < endMs) {
+    await deps.clock.sleep(SYNC_POLL_MS, deps.signal)
     aheadMs = await measure()
   }
   if (Math.abs(aheadMs) <= SKEW_MAX_MS) return isStarted ? `${note}: time service started` : note

@@ -2,7 +2,7 @@ import type { SwarmInfo } from '../../api/engine/engine-json.ts'
 import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
 import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, openManager } from '../cluster.ts'
 import type { KnownMachines } from '../known-machines.ts'
-import { machineProblem, refuse, waitFor, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, refuse, waitFor, type MachineDeps } from '../machine-parts.ts'
 import type { Logins } from '../ssh/logins.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 
@@ -13,7 +13,7 @@ export interface TargetCluster {
   readonly existing?: { readonly manager: SshHost; readonly swarm: Swarm; readonly nodes: readonly Node[] }
 }
 
-export interface FindClusterParts extends MachineParts {
+export interface FindClusterDeps extends MachineDeps {
   readonly known: KnownMachines
   readonly logins: Logins
 }
@@ -25,18 +25,18 @@ export interface FindClusterParts extends MachineParts {
 export async function findCluster(
   hosts: readonly { readonly host: SshHost; readonly membership: SwarmInfo | undefined }[],
   asked: string | undefined,
-  parts: FindClusterParts,
+  deps: FindClusterDeps,
 ): Promise<TargetCluster> {
-  const { known, logins } = parts
+  const { known, logins } = deps
   let manager = hosts.find(({ membership }) => membership?.ControlAvailable === true)?.host
   if (manager === undefined) {
     const name = asked ?? onlyCluster(known)
-    if (known.membersOf(name).length > 0) manager = logins.keep(await openManager(name, known.membersOf(name), parts))
+    if (known.membersOf(name).length > 0) manager = logins.keep(await openManager(name, known.membersOf(name), deps))
   }
   const api = manager?.api()
   const read = async (): Promise<readonly [Swarm?, (readonly Node[])?]> =>
     api === undefined ? [] : [await api.get('/swarm'), await api.get('/nodes')]
-  const [swarm, nodes = []] = await waitFor('a leader of the cluster', NODE_LIMIT_MS, parts, read)
+  const [swarm, nodes = []] = await waitFor('a leader of the cluster', NODE_LIMIT_MS, deps, read)
   refuse(
     hosts.flatMap(({ host, membership }) =>
       membership === undefined || nodes.some(({ ID }) => ID === membership.NodeID)

@@ -1,7 +1,7 @@
 import { createReadStream, statSync } from 'node:fs'
 import type { Family } from '../../base/host-needs.ts'
 import { NODE_LIMIT_MS } from '../cluster.ts'
-import { waitFor, type MachineParts } from '../machine-parts.ts'
+import { waitFor, type MachineDeps } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { withArguments } from '../ssh/with-arguments.ts'
 import type { HostFacts } from './host-facts.ts'
@@ -21,22 +21,22 @@ export async function installPackage(
   host: SshHost,
   { architecture, family = 'apt' }: HostFacts,
   packages: Packages,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<{ readonly version: string; readonly isChanged: boolean }> {
   const file = await packages.fileFor(architecture, family)
-  parts.report(host.hostname, 'package', file)
+  deps.report(host.hostname, 'package', file)
   if (family === 'apt' && (await host.run(APT_IS_LOCKED)) === 'yes')
-    parts.report(host.hostname, 'install', 'waiting for another apt to finish')
+    deps.report(host.hostname, 'install', 'waiting for another apt to finish')
   const output = await host.run(installScript(family, statSync(file).size), { input: createReadStream(file) })
   const [outcome, version = ''] = output.split(' ')
   return { version, isChanged: outcome === 'installed' }
 }
 
 /** Lets `docker -H ssh://…` reach the daemon as this user, and waits until it answers. */
-export async function startDaemon(host: SshHost, parts: MachineParts): Promise<void> {
+export async function startDaemon(host: SshHost, deps: MachineDeps): Promise<void> {
   await host.run(withArguments(START_DAEMON, host.login.hasSudo ? host.login.user : ''))
   const what = `the daemon of ${host.hostname} ("journalctl -u shoal" there has its log)`
-  await waitFor(what, NODE_LIMIT_MS, parts, async () => {
+  await waitFor(what, NODE_LIMIT_MS, deps, async () => {
     await host.run('systemctl -q is-active shoal.service')
     return host.api().get('/version')
   })

@@ -4,7 +4,7 @@ import { ENCRYPTED_NETWORKS } from '../../api/swarm/defaults.ts'
 import { messageOf } from '../../base/errors.ts'
 import { familyOf } from '../../base/ip-address.ts'
 import { CLUSTER_NAME_LABEL, isNodeReady, NODE_LIMIT_MS, readMembership } from '../cluster.ts'
-import { machineProblem, waitFor, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, waitFor, type MachineDeps } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { withPort } from './cluster-address.ts'
 import type { ClusterPorts } from './open-ports.ts'
@@ -18,9 +18,9 @@ export type Role = 'manager' | 'worker'
  * The host's membership once a join of an interrupted run has ended; undefined: it is in no cluster.
  * @throws ShoalError `machine-problems` if it is locked or broken
  */
-export async function settledMembership(host: SshHost, parts: MachineParts): Promise<SwarmInfo | undefined> {
+export async function settledMembership(host: SshHost, deps: MachineDeps): Promise<SwarmInfo | undefined> {
   const what = `${host.hostname} to reach its cluster ("shoal swarm leave --force" there gives it up)`
-  const info = await waitFor(what, NODE_LIMIT_MS, parts, async () => {
+  const info = await waitFor(what, NODE_LIMIT_MS, deps, async () => {
     const info = await readMembership(host)
     return info.LocalNodeState === 'pending' ? undefined : info
   })
@@ -74,8 +74,8 @@ export async function joinCluster(
   })
 }
 
-export async function waitUntilReady(manager: SshHost, id: string, name: string, parts: MachineParts): Promise<Node> {
-  return waitFor(`node ${name} to be ready`, NODE_LIMIT_MS, parts, async () => {
+export async function waitUntilReady(manager: SshHost, id: string, name: string, deps: MachineDeps): Promise<Node> {
+  return waitFor(`node ${name} to be ready`, NODE_LIMIT_MS, deps, async () => {
     const node = await manager.api().get(`/nodes/${id}`)
     return isNodeReady(node) ? node : undefined
   })

@@ -1,4 +1,4 @@
-import { onAll, refuse, type MachineParts } from '../machine-parts.ts'
+import { onAll, refuse, type MachineDeps } from '../machine-parts.ts'
 import { openFirewallScript } from './firewall.ts'
 import { describeBlocked, probePorts, type Peer, type Port } from './ports.ts'
 
@@ -32,7 +32,7 @@ export async function openPorts(
   peers: readonly Peer[],
   cluster: ClusterPorts,
   mayOpen: boolean,
-  parts: MachineParts,
+  deps: MachineDeps,
 ): Promise<void> {
   if (peers.length < 2 || !peers.some(({ isNew }) => isNew)) return
   const ports = portsOf(cluster)
@@ -44,12 +44,11 @@ export async function openPorts(
       const all = firewallPorts(cluster)
       const openings = [...sources].flatMap(({ address }) => all.map(port => ({ from: address, port })))
       const firewall = await peer.host.run(openFirewallScript(openings))
-      parts.report(peer.host.hostname, 'ports', firewall === '' ? 'unknown firewall' : `opened in ${firewall}`)
+      deps.report(peer.host.hostname, 'ports', firewall === '' ? 'unknown firewall' : `opened in ${firewall}`)
     })
     blocked = await probePorts(peers, ports)
   }
   for (const peer of peers)
-    if (peer.isNew && !blocked.some(({ to }) => to === peer))
-      parts.report(peer.host.hostname, 'ports', ports.join(', '))
+    if (peer.isNew && !blocked.some(({ to }) => to === peer)) deps.report(peer.host.hostname, 'ports', ports.join(', '))
   refuse(blocked.map(each => describeBlocked(each, mayOpen)))
 }

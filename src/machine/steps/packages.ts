@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import type { Family } from '../../base/host-needs.ts'
 import { VERSION } from '../../base/version.ts'
 import { isStartError, runProgram } from '../../system/run-program.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import { isPackageFor, packageName } from '../release/package-names.ts'
 import { Release } from '../release/release.ts'
 import { runTool } from '../ssh/run-tool.ts'
@@ -16,14 +16,14 @@ const INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} $
 /** The packages that hosts get, by family and architecture. */
 export class Packages implements Disposable {
   readonly #files: readonly string[]
-  readonly #parts: MachineParts
+  readonly #deps: MachineDeps
   readonly #found = new Map<string, Promise<string | undefined>>()
   #folder: string | undefined
 
   /** @param files `--package`; one for each family and architecture, which stand at the end of its name */
-  constructor(files: readonly string[], parts: MachineParts) {
+  constructor(files: readonly string[], deps: MachineDeps) {
     this.#files = files
-    this.#parts = parts
+    this.#deps = deps
   }
 
   get areNamed(): boolean {
@@ -41,7 +41,7 @@ export class Packages implements Disposable {
     const { architecture, family = 'apt' } = request.facts
     const root = this.#buildRoot(family)
     if (root === undefined || (await this.#findOnce(architecture, family)) !== undefined) return
-    const file = await buildPackage(request, { root, work: this.#ownFolder() }, this.#parts)
+    const file = await buildPackage(request, { root, work: this.#ownFolder() }, this.#deps)
     this.#found.set(packageName(family, architecture), Promise.resolve(file))
   }
 
@@ -84,7 +84,7 @@ export class Packages implements Disposable {
   async #findDefault(architecture: string, family: Family): Promise<string | undefined> {
     const usual = packageName(family, architecture)
     if (existsSync(usual)) return resolve(usual)
-    const release = Release.own(this.#parts)
+    const release = Release.own(this.#deps)
     const installed = family === 'apt' ? await this.#installedVersion(architecture) : undefined
     const isLastResort = release === undefined && this.#buildRoot(family) === undefined
     if (installed === VERSION || (installed !== undefined && isLastResort)) return this.#repack()
@@ -97,7 +97,7 @@ export class Packages implements Disposable {
 
   /** The version of Shoal's Debian package on this computer; undefined without it, or without dpkg. */
   async #installedVersion(architecture: string): Promise<string | undefined> {
-    const { environment, signal } = this.#parts
+    const { environment, signal } = this.#deps
     try {
       const [status, own, version] = (await runProgram(INSTALLED, { environment, signal })).stdout.split(' ')
       return status === 'installed' && own === architecture ? version : undefined
@@ -108,7 +108,7 @@ export class Packages implements Disposable {
   }
 
   async #repack(): Promise<string> {
-    const { status, stderr } = await runTool(['sh', '-ec', REPACK, 'sh', this.#ownFolder()], this.#parts)
+    const { status, stderr } = await runTool(['sh', '-ec', REPACK, 'sh', this.#ownFolder()], this.#deps)
     if (status !== 0) throw machineProblem(`cannot pack the installed Shoal: ${stderr}\nName a file with --package`)
     return join(this.#ownFolder(), 'shoal.deb')
   }

@@ -1,5 +1,5 @@
 import { poll } from '../../base/async/poll.ts'
-import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts, type HostFacts } from './host-facts.ts'
 
@@ -16,7 +16,7 @@ const POLL_MS = 2000
 export async function awaitPrivateAddress(
   host: SshHost,
   address: string,
-  { clock, signal, report }: Omit<MachineParts, 'environment'>,
+  { clock, signal, report }: Omit<MachineDeps, 'environment'>,
 ): Promise<HostFacts> {
   const { hostname } = host
   report(hostname, 'reach', `waiting for its private address ${address}`)

@@ -11,7 +11,7 @@ const POLLING = { baseMs: 500, maxMs: 10_000 }
 const POLL_FAILURES_MAX = 3
 const POLL_WAIT_MAX_MS = 60_000
 
-export interface OrderParts {
+export interface OrderDeps {
   readonly library: AcmeLibrary
   /** A client whose account is already registered. */
   readonly client: Acme.Client
@@ -26,19 +26,19 @@ export interface OrderParts {
  * @returns the chain in PEM
  */
 export async function runOrder(
-  parts: OrderParts,
+  deps: OrderDeps,
   wanted: CertificateOrder,
   request: Buffer,
   replacesId: string | undefined,
 ): Promise<string> {
-  const { client, signal } = parts
+  const { client, signal } = deps
   const order = await createOrder(client, wanted, replacesId)
   for (const [at, authorization] of (await client.getAuthorizations(order)).entries()) {
     signal.throwIfAborted()
     if (authorization.status === 'valid') continue
-    const challenge = await prepare(parts, wanted, authorization)
+    const challenge = await prepare(deps, wanted, authorization)
     await client.completeChallenge(challenge)
-    const checked = await pollForResult(parts, async () => {
+    const checked = await pollForResult(deps, async () => {
       const now = (await client.getAuthorizations(order))[at]
       const tried = now?.challenges.find(({ url }) => url === challenge.url)
       // Some authorities leave the authorization pending after a failed challenge.
@@ -50,10 +50,10 @@ export async function runOrder(
     const { message, reason } = refusalOf({ detail: 'the validation failed', ...checked.error, status: 0 })
     throw new CertificateRefusal(message, reason ?? (wanted.presentDns && 'delegation'))
   }
-  await orderAfter(parts, order, 'pending')
+  await orderAfter(deps, order, 'pending')
   await client.finalizeOrder(order, request)
-  const issued = await orderAfter(parts, order, 'processing')
-  return pollForResult(parts, () => client.getCertificate(issued))
+  const issued = await orderAfter(deps, order, 'processing')
+  return pollForResult(deps, () => client.getCertificate(issued))
 }
 
 async function createOrder(
@@ -77,7 +77,7 @@ async function createOrder(
  * in the cluster would block an order that the authority can validate.
  */
 async function prepare(
-  { client, library: { crypto } }: OrderParts,
+  { client, library: { crypto } }: OrderDeps,
   { presentTlsAlpn, presentDns }: CertificateOrder,
   authorization: Acme.Authorization,
 ): Promise<Acme.Authorization['challenges'][number]> {
@@ -95,9 +95,9 @@ async function prepare(
 }
 
 /** The order once it has left this status. */
-async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
-  const next = await pollForResult(parts, async () => {
-    const now = await parts.client.getOrder(order)
+async function orderAfter(deps: OrderDeps, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
+  const next = await pollForResult(deps, async () => {
+    const now = await deps.client.getOrder(order)
     return now.status === status ? undefined : now
   })
   if (next.status === 'invalid') throw refusalOf({ detail: 'the order failed', ...next.error })
@@ -108,7 +108,7 @@ async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Ord
  * Polls until there is a result. Tolerates transient errors, since an abandoned certificate still counts against rate
  * limits.
  */
-async function pollForResult<T>({ clock, signal }: OrderParts, ask: () => Promise<T | undefined>): Promise<T> {
+async function pollForResult<T>({ clock, signal }: OrderDeps, ask: () => Promise<T | undefined>): Promise<T> {
   for (let polls = 1, failures = 0; ; polls++) {
     let waitMs = 0
     try {

@@ -7,7 +7,7 @@ import { make, type Draft } from '../../../../src/api/codec/codec.ts'
 import { streamOf, type RpcContext, type RpcHandler } from '../../../../src/base/rpc.ts'
 import { collect } from '../../../../test/support/collect.ts'
 import { OUTPUT_OPTIONS } from '../../export/output.ts'
-import { BuildkitService, type BuildkitParts } from '../control/buildkit-service.ts'
+import { BuildkitService, type BuildkitDeps } from '../control/buildkit-service.ts'
 import { BUILD_HEADER } from '../control/llb-bridge.ts'
 import { FRONTEND_OPTIONS } from '../frontend/frontend-options.ts'
 import { checkDeployerFrontend, checkDeployerSolve } from './check-requests.ts'
@@ -36,7 +36,7 @@ async function call(path: string, request: object, metadata = {}): Promise<reado
 
 test('each method that the builder serves has a decision', () => {
   const served: string[] = []
-  const service = new BuildkitService({ engine: { root: '/' } } as BuildkitParts)
+  const service = new BuildkitService({ engine: { root: '/' } } as BuildkitDeps)
   service.register({ handle: ({ path }) => void served.push(path) })
   assert.deepEqual(keysOf(METHODS), served.sort())
 })

@@ -26,7 +26,7 @@ export interface BaseImageQuery {
   readonly pulls: boolean
 }
 
-interface BaseParts {
+interface BaseDeps {
   readonly engine: Pick<BuilderParts, 'store' | 'registry'>
   readonly client: BuildClient
 }
@@ -46,7 +46,7 @@ export class StackBaseImages {
   readonly #ids = new PerStackCache<string>()
 
   /** @returns the image's id. @throws as a pull does */
-  async find({ stack, name, platform, pulls }: BaseImageQuery, { engine, client }: BaseParts, signal: AbortSignal) {
+  async find({ stack, name, platform, pulls }: BaseImageQuery, { engine, client }: BaseDeps, signal: AbortSignal) {
     const reference = parseReference(name)
     const { repository, digest, tag = 'latest' } = reference
     const key = sha256Digest(`${referenceKey(reference)} ${platformText(platform)}`)

@@ -26,7 +26,7 @@ import { ClientBuilds, runInBuild, type ClientBuild } from './client-builds.ts'
 import type { FindClusterImage } from './cluster-build.ts'
 import { dropUnused, finishBuild } from './finish-build.ts'
 import { keepingUnknownFields } from './known-fields.ts'
-import { LlbBridge, type BridgeParts } from './llb-bridge.ts'
+import { LlbBridge, type BridgeDeps } from './llb-bridge.ts'
 import { readFilter } from './record-filter.ts'
 import { solveFrontend } from './solve-frontend.ts'
 import { readSolveRequest } from './solve-request.ts'
@@ -37,7 +37,7 @@ const FOLDER_KEY_HEADER = 'x-docker-expose-session-sharedkey'
 const LABEL = 'org.mobyproject.buildkit.worker'
 const BUILDKIT_VERSION = { package: 'shoal', version: VERSION, revision: '' }
 
-export interface BuildkitParts {
+export interface BuildkitDeps {
   readonly builder: Builder
   readonly engine: BuilderParts
   readonly clock: Clock
@@ -55,21 +55,21 @@ export interface BuildkitParts {
 /** BuildKit's API, as `docker build`, buildx and Compose call it, on the daemon's builder. */
 export class BuildkitService {
   readonly posted: PostedBuilds
-  readonly #parts: BuildkitParts & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
+  readonly #deps: BuildkitDeps & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
   readonly #history: BuildHistory
   readonly #bases = new StackBaseImages()
   /** Ids of the images that each stack's builds have produced. */
   readonly #results = new PerStackCache<true>()
 
-  constructor(parts: BuildkitParts) {
-    this.#parts = { ...parts, builds: new ClientBuilds(parts.clock), sessions: new ClientSessions(parts.clock) }
-    this.#history = new BuildHistory(join(parts.engine.root, 'history'))
-    this.posted = new PostedBuilds({ ...this.#parts, solve: (call, signal) => this.#solve(call, this.#parts, signal) })
+  constructor(deps: BuildkitDeps) {
+    this.#deps = { ...deps, builds: new ClientBuilds(deps.clock), sessions: new ClientSessions(deps.clock) }
+    this.#history = new BuildHistory(join(deps.engine.root, 'history'))
+    this.posted = new PostedBuilds({ ...this.#deps, solve: (call, signal) => this.#solve(call, this.#deps, signal) })
   }
 
   /** A connection on which a client serves its files, secrets and credentials. */
   addSession(id: string, connection: Duplex, folderKey = ''): void {
-    this.#parts.sessions.add(id, this.#parts.callOver(connection), folderKey)
+    this.#deps.sessions.add(id, this.#deps.callOver(connection), folderKey)
   }
 
   /** Like addSession(), for a deployer. @returns a function that accepts the connection @throws `bad-parameter` */
@@ -85,9 +85,9 @@ export class BuildkitService {
 
   /** @param confinement set when this server's callers are deployers; it applies to all of them */
   register(given: Pick<RpcServer, 'handle'>, confinement?: Confinement): void {
-    const { builder, clock } = this.#parts
+    const { builder, clock } = this.#deps
     const server = confinement === undefined ? given : confinedServer(given, confinement.stack)
-    const parts = confinement === undefined ? this.#parts : this.#confinedParts(confinement)
+    const deps = confinement === undefined ? this.#deps : this.#confinedParts(confinement)
     server.handle(
       CONTROL_RPC.listWorkers,
       unaryHandler(async ({ filter }) => ({
@@ -107,24 +107,24 @@ export class BuildkitService {
     server.handle(CONTROL_RPC.status, (requests, { signal }) => this.#status(requests, signal))
     server.handle(
       keepingUnknownFields(CONTROL_RPC.solve, 'ControlSolveRequest'),
-      unaryHandler(async (request, { signal }) => ({ exporterResponse: await this.#solve(request, parts, signal) })),
+      unaryHandler(async (request, { signal }) => ({ exporterResponse: await this.#solve(request, deps, signal) })),
     )
     serveCache(server, builder, clock)
     serveHistory(server, this.#history, clock)
-    new LlbBridge(parts).register(server)
+    new LlbBridge(deps).register(server)
   }
 
-  #confinedParts(confinement: Confinement): BridgeParts {
-    const { engine } = this.#parts
+  #confinedParts(confinement: Confinement): BridgeDeps {
+    const { engine } = this.#deps
     return {
-      ...this.#parts,
+      ...this.#deps,
       engine: { ...engine, registry: engine.registry.guarded(confinement.checkTarget) },
       confined: { ...confinement, bases: this.#bases },
     }
   }
 
-  async #solve(request: ControlSolveRequest, parts: BridgeParts, signal: AbortSignal): Promise<ExportAnswer> {
-    const { builds, engine, clock } = this.#parts
+  async #solve(request: ControlSolveRequest, deps: BridgeDeps, signal: AbortSignal): Promise<ExportAnswer> {
+    const { builds, engine, clock } = this.#deps
     const build = builds.start(request.ref)
     const recordEnd = request.internal ? undefined : recordBuild(request, build, { clock, history: this.#history })
     const end = async (reason: unknown): Promise<void> => {
@@ -133,12 +133,12 @@ export class BuildkitService {
     }
     let answer: ExportAnswer
     try {
-      answer = await this.#run(request, build, parts, AbortSignal.any([signal, build.stop.signal]))
+      answer = await this.#run(request, build, deps, AbortSignal.any([signal, build.stop.signal]))
     } catch (error) {
       await end(error).finally(() => recordEnd?.(undefined, error))
       throw error
     }
-    if (parts.confined !== undefined) for (const id of build.kept) this.#results.set(parts.confined.stack, id, true)
+    if (deps.confined !== undefined) for (const id of build.kept) this.#results.set(deps.confined.stack, id, true)
     const over = new ShoalError('failed-precondition', 'no-such-build', `no such job ${request.ref}`)
     await end(over).finally(() => recordEnd?.(answer))
     return answer
@@ -147,16 +147,16 @@ export class BuildkitService {
   async #run(
     request: ControlSolveRequest,
     build: ClientBuild,
-    parts: BridgeParts,
+    deps: BridgeDeps,
     signal: AbortSignal,
   ): Promise<ExportAnswer> {
-    if (parts.confined !== undefined) checkDeployerSolve(request)
-    const terms = readSolveRequest(request, this.#parts.entitlements)
+    if (deps.confined !== undefined) checkDeployerSolve(request)
+    const terms = readSolveRequest(request, this.#deps.entitlements)
     build.entitlements = terms.entitlements
     build.opened.resolve(terms)
     const onClientClosed = (): void =>
       build.stop.abort(new ShoalError('unavailable', 'build-client-left', 'the client of the build has left'))
-    this.#parts.sessions.find(terms.session, signal).then(
+    this.#deps.sessions.find(terms.session, signal).then(
       client => client.onClose(onClientClosed),
       // Calls that need the session report that it is missing.
       () => undefined,
@@ -164,9 +164,9 @@ export class BuildkitService {
     const { frontend, frontendAttrs: frontendOpt, frontendInputs } = request
     if (frontend !== '') {
       const call = make('FrontendSolveRequest', { frontend, frontendOpt, frontendInputs })
-      build.returned.resolve(await runInBuild(build, () => solveFrontend(call, build, parts, signal)))
+      build.returned.resolve(await runInBuild(build, () => solveFrontend(call, build, deps, signal)))
     }
-    return finishBuild(request.ref, build, parts, signal)
+    return finishBuild(request.ref, build, deps, signal)
   }
 
   async *#status(
@@ -176,13 +176,13 @@ export class BuildkitService {
     for await (const { ref } of requests) {
       const ended = await this.#history.statusOf(ref)
       if (ended !== undefined) yield ended
-      else yield* this.#parts.builds.get(ref).progress.read(signal)
+      else yield* this.#deps.builds.get(ref).progress.read(signal)
       return
     }
   }
 
   async #worker(): Promise<BuildWorker> {
-    const { engine, architecture, hostGateway } = this.#parts
+    const { engine, architecture, hostGateway } = this.#deps
     const gateway = await hostGateway()
     return make('BuildWorker', {
       id: 'shoal',

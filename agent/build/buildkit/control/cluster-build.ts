@@ -36,7 +36,7 @@ const NON_INPUT_OPTIONS =
   /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
-interface ClusterParts {
+interface ClusterDeps {
   readonly build: ClientBuild
   readonly client: BuildClient
   readonly engine: Pick<BuilderParts, 'store' | 'registry'>
@@ -51,10 +51,10 @@ interface ClusterParts {
  */
 export function clusterRequest(
   { options, text }: { readonly options: FrontendOptions; readonly text: string },
-  parts: ClusterParts,
+  deps: ClusterDeps,
   signal: AbortSignal,
 ): Pick<BuildRequest, 'findImage' | 'noteInput' | 'confinement'> {
-  const { build, architecture, confined } = parts
+  const { build, architecture, confined } = deps
   if (options[CLUSTER_IMAGE_OPTION] === undefined && confined === undefined) return {}
   const noteInput = (facts: readonly unknown[]): void => void build.inputs.push(keyOf(...facts))
   noteInput([text])
@@ -65,7 +65,7 @@ export function clusterRequest(
     findImage: (name, platform) =>
       findBase(
         { name, platform: platform === '' ? hostPlatform : parsePlatform(platform, hostPlatform), options },
-        parts,
+        deps,
         signal,
       ),
     ...(confined === undefined ? {} : { confinement: confined }),
@@ -79,10 +79,10 @@ async function findBase(
     platform,
     options,
   }: { readonly name: string; readonly platform: Platform; readonly options: FrontendOptions },
-  parts: ClusterParts,
+  deps: ClusterDeps,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { confined, findClusterImage } = parts
+  const { confined, findClusterImage } = deps
   if (IMAGE_ID.test(given)) {
     if (confined === undefined) return undefined
     throw notForDeployers('the id of an image', 'name one of a registry, of this stack, or of "shoal machine push"')
@@ -93,7 +93,7 @@ async function findBase(
   const pushed = isResult ? undefined : await findClusterImage?.({ name, platform, stack: confined?.stack }, signal)
   if (pushed !== undefined || confined === undefined) return pushed
   const pulls = options['image-resolve-mode'] === 'pull'
-  return confined.bases.find({ stack: confined.stack, name, platform, pulls }, parts, signal)
+  return confined.bases.find({ stack: confined.stack, name, platform, pulls }, deps, signal)
 }
 
 /** The managers keep the result of a build for the cluster, so without a tag it is only cache here. */

@@ -7,14 +7,14 @@ import type { BuiltImage } from '../../export/built-images.ts'
 import { withSteps } from '../../export/cache/cache-image.ts'
 import { exportCache } from '../../export/cache/export-cache.ts'
 import type { ExportAnswer } from '../../export/export-parts.ts'
-import { exportResult, type ResultParts } from '../../export/export-result.ts'
+import { exportResult, type ResultDeps } from '../../export/export-result.ts'
 import type { Output } from '../../export/output.ts'
 import { provenanceOf, readProvenance } from '../../export/provenance.ts'
 import { holdResult, type ClientBuild, type ClientBuilds } from './client-builds.ts'
 import { finishForCluster } from './cluster-build.ts'
 import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
-import type { SolveParts } from './solve-frontend.ts'
+import type { SolveDeps } from './solve-frontend.ts'
 import type { BuildTerms } from './solve-request.ts'
 
 /** Metadata by which a client would change the images of a result. */
@@ -24,7 +24,7 @@ const IMAGE_METADATA = /^(containerimage\.|annotation|source\.date\.epoch)/
 export async function finishBuild(
   ref: string,
   build: ClientBuild,
-  { builder, engine, sessions }: SolveParts,
+  { builder, engine, sessions }: SolveDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const terms = await build.opened.promise
@@ -77,7 +77,7 @@ async function exportAll(
     readonly built: readonly BuiltImage[]
     readonly isByPlatform: boolean
   },
-  parts: ResultParts,
+  deps: ResultDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { ref, build, terms, built, isByPlatform } = given
@@ -85,18 +85,18 @@ async function exportAll(
   const steps = [...(build.exchange?.steps.values() ?? [])]
   const isInline = terms.cacheTo.some(({ type }) => type === 'inline')
   const request = readProvenance(options)
-  const facts = { ref, options, startedMs, endedMs: parts.clock.nowMs(), materials: [...build.materials.values()] }
+  const facts = { ref, options, startedMs, endedMs: deps.clock.nowMs(), materials: [...build.materials.values()] }
   const images = {
     all: isInline ? built.map(image => withSteps(image, steps)) : built,
     isByPlatform,
-    provenance: request && provenanceOf({ ...facts, builderPlatform: `linux/${parts.architecture}` }, request),
+    provenance: request && provenanceOf({ ...facts, builderPlatform: `linux/${deps.architecture}` }, request),
   }
   const answers: ExportAnswer[] = []
   for (const output of terms.outputs.toSorted((a, b) => rankOf(a) - rankOf(b)))
-    answers.push(await exportResult(images, output, parts, signal))
+    answers.push(await exportResult(images, output, deps, signal))
   const layers = built.flatMap(({ diffIds }) => diffIds)
   for (const target of terms.cacheTo)
-    if ('name' in target) answers.push(await exportCache(target, steps, layers, parts, signal))
+    if ('name' in target) answers.push(await exportCache(target, steps, layers, deps, signal))
   return Object.assign({}, ...answers) as ExportAnswer
 }
 

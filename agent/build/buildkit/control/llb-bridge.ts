@@ -12,23 +12,23 @@ import { FRONTEND_CAPABILITIES, OPERATION_CAPABILITIES } from './capabilities.ts
 import { runInBuild, type ClientBuild, type ClientBuilds } from './client-builds.ts'
 import { keepingUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
-import { solveFrontend, type SolveParts } from './solve-frontend.ts'
+import { solveFrontend, type SolveDeps } from './solve-frontend.ts'
 
 /** The header that carries the client-chosen build id. */
 export const BUILD_HEADER = 'buildkit-controlapi-buildid'
 /** Clients take no larger messages. */
 const READ_BYTES_MAX = 12 * 1024 * 1024
 
-export interface BridgeParts extends SolveParts {
+export interface BridgeDeps extends SolveDeps {
   readonly builds: ClientBuilds
 }
 
 /** BuildKit's LLBBridge service, through which a client builds Dockerfiles and inspects sources beforehand. */
 export class LlbBridge {
-  readonly #parts: BridgeParts
+  readonly #deps: BridgeDeps
 
-  constructor(parts: BridgeParts) {
-    this.#parts = parts
+  constructor(deps: BridgeDeps) {
+    this.#deps = deps
   }
 
   register(server: Pick<RpcServer, 'handle'>): void {
@@ -42,7 +42,7 @@ export class LlbBridge {
       unaryHandler((request, context) => {
         const build = this.#buildOf(context)
         const signal = AbortSignal.any([context.signal, build.stop.signal])
-        return runInBuild(build, () => solveFrontend(request, build, this.#parts, signal))
+        return runInBuild(build, () => solveFrontend(request, build, this.#deps, signal))
       }),
     )
     server.handle(
@@ -79,7 +79,7 @@ export class LlbBridge {
   }
 
   #buildOf({ metadata }: RpcContext): ClientBuild {
-    return this.#parts.builds.get(metadata[BUILD_HEADER] ?? '')
+    return this.#deps.builds.get(metadata[BUILD_HEADER] ?? '')
   }
 
   #folderOf(ref: string, context: RpcContext): ContextFolder {

@@ -25,7 +25,7 @@ import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
 
-export interface SolveParts {
+export interface SolveDeps {
   readonly builder: Builder
   readonly engine: BuilderParts
   readonly sessions: ClientSessions
@@ -33,13 +33,13 @@ export interface SolveParts {
   readonly confined?: Confined | undefined
 }
 /** The dependencies of one call, including the build that it belongs to. */
-type CallParts = SolveParts & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
+type CallDeps = SolveDeps & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
 
 /** Builds a Dockerfile, answers a subrequest about it, or opens a source whose files the client wants to read. */
 export async function solveFrontend(
   request: FrontendSolveRequest,
   build: ClientBuild,
-  given: SolveParts,
+  given: SolveDeps,
   signal: AbortSignal,
 ): Promise<FrontendSolveResponse> {
   const { frontend, frontendOpt, frontendInputs: inputs, definition } = request
@@ -87,7 +87,7 @@ export async function solveFrontend(
 /** Creates the build's source policy. Undefined if the client has set none. */
 async function policyOf(
   { sourcePolicies, frontendOpt }: FrontendSolveRequest,
-  { build, terms, client, engine, sessions }: CallParts,
+  { build, terms, client, engine, sessions }: CallDeps,
 ): Promise<BuildPolicy | undefined> {
   if (sourcePolicies.some(({ rules }) => rules.length > 0))
     throw notSupported('a source policy of a single call (SourcePolicies)')
@@ -109,7 +109,7 @@ async function policyOf(
 }
 
 /** Sets up cache import and export, and warns about each cache that is skipped. */
-function openExchange(request: FrontendSolveRequest, { build, terms, client, engine }: CallParts): CacheExchange {
+function openExchange(request: FrontendSolveRequest, { build, terms, client, engine }: CallDeps): CacheExchange {
   const { progress } = build
   const imports = cacheImportsOf([...terms.cacheFrom, ...request.cacheImports], request.frontendOpt)
   const sources = imports.map(readCacheSource)

@@ -5,7 +5,7 @@ import { parsePlatform, platformText } from '../../../engine/image/platform.ts'
 import type { BuiltImage } from '../../export/built-images.ts'
 import { badOption, switchOf } from '../control/option-table.ts'
 import { definitionOf } from './definition.ts'
-import { buildDockerfile, type FrontendParts } from './frontend.ts'
+import { buildDockerfile, type FrontendDeps } from './frontend.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 
 /** Metadata by which clients and exporters know the platforms of results. */
@@ -17,12 +17,12 @@ const PLATFORMS_KEY = 'refs.platforms'
  */
 export async function buildPlatforms(
   options: FrontendOptions,
-  parts: FrontendParts,
+  deps: FrontendDeps,
   signal: AbortSignal,
 ): Promise<BuildResult> {
-  const { build, architecture } = parts
+  const { build, architecture } = deps
   const refOf = async (imageId: string): Promise<NonNullable<BuildResult['ref']>> => {
-    const image = await builtImageOf(imageId, parts)
+    const image = await builtImageOf(imageId, deps)
     const id = `image-${build.images.size}`
     build.images.set(id, image)
     return { id, def: definitionOf(imageId) }
@@ -31,12 +31,12 @@ export async function buildPlatforms(
   const names = (options['platform'] ?? '').split(',').filter(name => name !== '')
   const platforms = [...new Set(names.map(name => platformText(parsePlatform(name, hostPlatform))))]
   if (!isByPlatform(options, platforms.length))
-    return { ref: await refOf(await buildDockerfile(options, parts, signal)), metadata: {} }
+    return { ref: await refOf(await buildDockerfile(options, deps, signal)), metadata: {} }
   if (platforms.length === 0) platforms.push(platformText(hostPlatform))
   const refs: Record<string, NonNullable<BuildResult['ref']>> = {}
   for (const platform of platforms) {
     const steps = labelled(build.progress, platform)
-    refs[platform] = await refOf(await buildDockerfile({ ...options, platform }, { ...parts, steps }, signal))
+    refs[platform] = await refOf(await buildDockerfile({ ...options, platform }, { ...deps, steps }, signal))
   }
   const described = platforms.map(platform => ({ ID: platform, Platform: parsePlatform(platform, hostPlatform) }))
   const metadata = { [PLATFORMS_KEY]: Buffer.from(JSON.stringify({ Platforms: described })) }
@@ -55,10 +55,7 @@ function isByPlatform(options: FrontendOptions, platforms: number): boolean {
   return wanted ?? platforms > 1
 }
 
-async function builtImageOf(
-  id: string,
-  { build, architecture, engine: { store } }: FrontendParts,
-): Promise<BuiltImage> {
+async function builtImageOf(id: string, { build, architecture, engine: { store } }: FrontendDeps): Promise<BuiltImage> {
   const image = store.get(id)
   // Results of other builds (named by image id) do not count as base images: their layers are just as new.
   const bases = [...build.materials.values()]

@@ -17,11 +17,11 @@ import { lentFolder } from '../../stages/source-folders.ts'
 import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
 import { importLayouts } from './import-layout.ts'
 import { openMainContext } from './main-context.ts'
-import { openClientFolder, type FolderParts } from './open-folder.ts'
+import { openClientFolder, type FolderDeps } from './open-folder.ts'
 import { readNamedContexts } from './named-contexts.ts'
 import { withSourceLocation } from './show-place.ts'
 
-export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 'ownerOf' | 'folderKeyOf'> {
+export interface FrontendDeps extends HostImages, Pick<FolderDeps, 'client' | 'ownerOf' | 'folderKeyOf'> {
   readonly build: ClientBuild
   /** Reports the progress of the Dockerfile's steps. */
   readonly steps: BuildSteps
@@ -36,21 +36,21 @@ export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 
 /** Builds a Dockerfile. @returns the image's id. @throws `build-step-failed` */
 export async function buildDockerfile(
   options: FrontendOptions,
-  parts: FrontendParts,
+  deps: FrontendDeps,
   signal: AbortSignal,
 ): Promise<string> {
-  const { build, client, builder } = parts
-  const secretAccess = clientSecretAccess(parts, signal)
-  const folders = { ...parts, ...secretAccess }
+  const { build, client, builder } = deps
+  const secretAccess = clientSecretAccess(deps, signal)
+  const folders = { ...deps, ...secretAccess }
   // Refuse bad options before reading anything.
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
-  const layouts = await importLayouts(options, { ...parts, store: parts.engine.store }, signal)
+  const layouts = await importLayouts(options, { ...deps, store: deps.engine.store }, signal)
   const contexts = readNamedContexts(options, { ...folders, layouts })
   const { definition, folder } = await openMainContext(options, folders, signal)
   await using remote = folder
   const { text, excludes } = definition
   try {
-    checkDefinition(definition, request, parts)
+    checkDefinition(definition, request, deps)
     const fullRequest: BuildRequest = {
       ...request,
       dockerfileText: text,
@@ -58,28 +58,28 @@ export async function buildDockerfile(
       contexts,
       entitlements: build.entitlements,
       noteImage: material => build.materials.set(`${material.name} ${material.platform}`, material),
-      noteResult: id => holdResult(id, build, parts),
+      noteResult: id => holdResult(id, build, deps),
       noteSourceDate: ms => (build.sourceDateMs = ms),
       ...(build.policy === undefined ? {} : { policy: build.policy }),
       ...secretAccess,
-      ...clusterRequest({ options, text }, parts, signal),
+      ...clusterRequest({ options, text }, deps, signal),
       ...(build.exchange === undefined ? {} : { exchange: build.exchange }),
       readCredentials: registry => credentialsFor(client, registry, signal),
     }
-    return await builder.solve(fullRequest, Readable.from([]), parts.steps, signal)
+    return await builder.solve(fullRequest, Readable.from([]), deps.steps, signal)
   } catch (error) {
     throw withSourceLocation(error, { name: request.dockerfile === '' ? 'Dockerfile' : request.dockerfile, text })
   }
 }
 
-function clientContext(excludes: readonly string[], parts: FrontendParts): FolderSource {
+function clientContext(excludes: readonly string[], deps: FrontendDeps): FolderSource {
   return {
     kind: 'folder',
     open: async (paths, signal) => {
-      const step = parts.build.progress.begin('[internal] load build context')
+      const step = deps.build.progress.begin('[internal] load build context')
       try {
         const files = { folder: 'context', excludes, ...(paths === undefined ? {} : { paths }) }
-        const folder = await openClientFolder(files, parts, signal)
+        const folder = await openClientFolder(files, deps, signal)
         step.end()
         return folder
       } catch (error) {
@@ -92,7 +92,7 @@ function clientContext(excludes: readonly string[], parts: FrontendParts): Folde
 
 /** Gives steps and git checkouts access to the client's secrets and SSH agents (one socket for each agent). */
 export function clientSecretAccess(
-  { client, engine: { root, random } }: Pick<FrontendParts, 'client' | 'engine'>,
+  { client, engine: { root, random } }: Pick<FrontendDeps, 'client' | 'engine'>,
   signal: AbortSignal,
 ): Required<Pick<BuildRequest, 'openAgent' | 'readSecret'>> {
   return {

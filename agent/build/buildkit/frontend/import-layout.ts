@@ -12,7 +12,7 @@ import type { FrontendOptions } from './frontend-request.ts'
 const LAYOUT = /^oci-layout:\/\/([^/:@]+)(?::[^@]*)?@(sha256:[0-9a-f]{64})$/
 const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
-export interface LayoutParts {
+export interface LayoutDeps {
   readonly client: BuildClient
   readonly build: ClientBuild
   readonly builder: Builder
@@ -28,17 +28,17 @@ export interface LayoutParts {
  */
 export async function importLayouts(
   options: FrontendOptions,
-  parts: LayoutParts,
+  deps: LayoutDeps,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, string>> {
   const ids = new Map<string, string>()
   for (const [option, value] of Object.entries(options)) {
     const [, name, digest] = (option.startsWith('context:') ? LAYOUT.exec(value) : null) ?? []
     if (name === undefined || digest === undefined) continue
-    const step = parts.build.progress.begin(`[context ${option.slice('context:'.length)}] load the OCI layout`)
+    const step = deps.build.progress.begin(`[context ${option.slice('context:'.length)}] load the OCI layout`)
     try {
-      const source = new ClientStore(parts.client, `oci:${name}`, signal)
-      ids.set(option, await importImage(source, digest, options['platform'] ?? '', parts))
+      const source = new ClientStore(deps.client, `oci:${name}`, signal)
+      ids.set(option, await importImage(source, digest, options['platform'] ?? '', deps))
       step.end()
     } catch (error) {
       step.end((error as Error).message)
@@ -52,9 +52,9 @@ async function importImage(
   source: ClientStore,
   digest: string,
   platform: string,
-  parts: Omit<LayoutParts, 'client'>,
+  deps: Omit<LayoutDeps, 'client'>,
 ): Promise<string> {
-  const { build, builder, store, architecture } = parts
+  const { build, builder, store, architecture } = deps
   const manifest = parseManifest(await source.readSmall(digest, MANIFEST_BYTES_MAX), '')
   const hostPlatform = { os: 'linux', architecture }
   if (manifest.kind === 'index') {
@@ -64,7 +64,7 @@ async function importImage(
     )
     if (found === undefined)
       throw new ShoalError('not-found', 'wrong-platform', `the OCI layout has no image for ${platform || 'this host'}`)
-    return importImage(source, found.digest, platform, parts)
+    return importImage(source, found.digest, platform, deps)
   }
   const config = await source.readSmall(manifest.config.digest, CONFIG_BYTES_MAX)
   const { rootfs } = JSON.parse(config.toString()) as { readonly rootfs: { readonly diff_ids: readonly string[] } }

@@ -5,10 +5,10 @@ import type { ClientBuild } from '../control/client-builds.ts'
 import type { LoadedDockerfile } from './check-definition.ts'
 import { sourceOf } from './definition.ts'
 import type { FrontendOptions } from './frontend-request.ts'
-import { openAddress, openSource, type FolderParts } from './open-folder.ts'
+import { openAddress, openSource, type FolderDeps } from './open-folder.ts'
 import { noDockerfile, readDefinition, spellingsOf } from './read-definition.ts'
 
-export interface MainContextParts extends FolderParts {
+export interface MainContextDeps extends FolderDeps {
   readonly build: ClientBuild
   readonly inputs: Readonly<Record<string, BuildDefinition>>
 }
@@ -19,23 +19,23 @@ export interface MainContextParts extends FolderParts {
  */
 export async function openMainContext(
   options: FrontendOptions,
-  parts: MainContextParts,
+  deps: MainContextDeps,
   signal: AbortSignal,
 ): Promise<{ readonly definition: LoadedDockerfile; readonly folder?: ContextFolder }> {
   const { filename = '', context: address = '', dockerfilekey } = options
   const name = filename === '' ? 'Dockerfile' : filename
-  const input = parts.inputs['context']
-  if (address === '' && input === undefined) return { definition: await readDefinition(name, parts, true, signal) }
-  const step = parts.build.progress.begin(`[internal] load remote build context`)
+  const input = deps.inputs['context']
+  if (address === '' && input === undefined) return { definition: await readDefinition(name, deps, true, signal) }
+  const step = deps.build.progress.begin(`[internal] load remote build context`)
   let folder: ContextFolder | undefined
   try {
     folder =
       input === undefined
-        ? await openAddress(address, parts, { keepsGitDir: keepsGitDir(options), dockerfile: name }, signal)
-        : await openSource(sourceOf(input), parts, signal)
+        ? await openAddress(address, deps, { keepsGitDir: keepsGitDir(options), dockerfile: name }, signal)
+        : await openSource(sourceOf(input), deps, signal)
     step.end()
     // Even with a remote context, the Dockerfile may come from the client (-f).
-    if (dockerfilekey !== undefined) return { folder, definition: await readDefinition(name, parts, false, signal) }
+    if (dockerfilekey !== undefined) return { folder, definition: await readDefinition(name, deps, false, signal) }
     return { folder, definition: { text: await dockerfileIn(folder.root, name), excludes: [], step } }
   } catch (error) {
     step.end((error as Error).message)

@@ -3,58 +3,55 @@ import { parseReference } from '../../../../src/api/engine/image-reference.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { builtImageId, sourceOf } from './definition.ts'
 import { notSupported, type FrontendOptions } from './frontend-request.ts'
-import { keepsGitDir, type MainContextParts } from './main-context.ts'
+import { keepsGitDir, type MainContextDeps } from './main-context.ts'
 import { openAddress, openClientFolder, openSource } from './open-folder.ts'
 import { readIgnore } from './read-definition.ts'
 
 const OPTION = 'context:'
 const IMAGE = 'docker-image://'
 
-export interface NamedContextParts extends MainContextParts {
+export interface NamedContextDeps extends MainContextDeps {
   /** Images of the client's OCI layouts, by the option that names them. */
   readonly layouts: ReadonlyMap<string, string>
 }
 
 /** What `--build-context` and the links of a bake file give a build. @throws `not-supported`, `invalid-reference` */
-export function readNamedContexts(
-  options: FrontendOptions,
-  parts: NamedContextParts,
-): ReadonlyMap<string, NamedContext> {
+export function readNamedContexts(options: FrontendOptions, deps: NamedContextDeps): ReadonlyMap<string, NamedContext> {
   const contexts = new Map<string, NamedContext>()
   for (const [option, value] of Object.entries(options)) {
     if (!option.startsWith(OPTION)) continue
     const name = option.slice(OPTION.length)
-    const imageId = parts.layouts.get(option)
+    const imageId = deps.layouts.get(option)
     const context: NamedContext =
-      imageId === undefined ? contextOf(name, value, options, parts) : { kind: 'built', imageId }
+      imageId === undefined ? contextOf(name, value, options, deps) : { kind: 'built', imageId }
     if (context.kind === 'image') parseReference(context.reference)
     contexts.set(name, context)
   }
   return contexts
 }
 
-function contextOf(context: string, value: string, options: FrontendOptions, parts: MainContextParts): NamedContext {
+function contextOf(context: string, value: string, options: FrontendOptions, deps: MainContextDeps): NamedContext {
   if (value.startsWith(IMAGE)) return { kind: 'image', reference: value.slice(IMAGE.length) }
   const [, kind, name = ''] = /^(local|input):(.*)$/s.exec(value) ?? []
   if (kind === 'local')
     return folder(async (paths, signal) => {
       const key = options[`sharedkey:localdir:${context}`]
-      const excludes = await readIgnore(await parts.ownerOf(name), name, signal)
-      return openClientFolder({ folder: name, key, excludes, paths }, parts, signal)
+      const excludes = await readIgnore(await deps.ownerOf(name), name, signal)
+      return openClientFolder({ folder: name, key, excludes, paths }, deps, signal)
     })
   if (kind === 'input') {
-    const input = parts.inputs[name]
+    const input = deps.inputs[name]
     if (input === undefined)
       throw new ShoalError('invalid-argument', 'bad-parameter', `the client has sent no definition of ${name}`)
     const source = sourceOf(input)
     const imageId = builtImageId(source)
     return imageId === undefined
-      ? folder((paths, signal) => openSource(source, parts, signal, paths))
+      ? folder((paths, signal) => openSource(source, deps, signal, paths))
       : { kind: 'built', imageId }
   }
   if (!/^(https?|git|ssh):\/\/|^git@/.test(value)) throw notSupported(`--build-context …=${value}`)
   const how = { keepsGitDir: keepsGitDir(options), dockerfile: '' }
-  return folder((_paths, signal) => openAddress(value, parts, how, signal))
+  return folder((_paths, signal) => openAddress(value, deps, how, signal))
 }
 
 function folder(open: FolderSource['open']): FolderSource {

@@ -14,7 +14,7 @@ import { notSupported } from './frontend-request.ts'
 /** The pseudo-host in the URL of a context that the client reads from stdin or sends with POST /build. */
 export const UPLOAD_HOST = 'buildkit-session'
 
-export interface FolderParts {
+export interface FolderDeps {
   readonly client: BuildClient
   /** Finds the session that serves a folder. A folder shared between builds may have a session of its own. */
   readonly ownerOf: (folder: string) => Promise<BuildClient>
@@ -29,7 +29,7 @@ export interface FolderParts {
 /** Copies files of the client into a folder, which is kept for the next build if the client has a name for it. */
 export async function openClientFolder(
   request: FilesRequest,
-  { ownerOf, engine, builder, folderKeyOf }: Pick<FolderParts, 'ownerOf' | 'engine' | 'builder' | 'folderKeyOf'>,
+  { ownerOf, engine, builder, folderKeyOf }: Pick<FolderDeps, 'ownerOf' | 'engine' | 'builder' | 'folderKeyOf'>,
   signal: AbortSignal,
 ): Promise<ContextFolder> {
   if (request.paths?.length === 0) return emptyContext(contextParts(engine))
@@ -42,7 +42,7 @@ export async function openClientFolder(
 /** Fetches a context by URL: a repository, an archive, a single Dockerfile, or an upload from the client. */
 export async function openAddress(
   address: string,
-  { client, engine, openAgent, readSecret }: FolderParts,
+  { client, engine, openAgent, readSecret }: FolderDeps,
   { keepsGitDir, dockerfile }: { readonly keepsGitDir: boolean; readonly dockerfile: string },
   signal: AbortSignal,
 ): Promise<ContextFolder> {
@@ -64,11 +64,11 @@ export async function openAddress(
  */
 export async function openSource(
   { identifier, attrs, isUnpacked }: Source,
-  parts: FolderParts,
+  deps: FolderDeps,
   signal: AbortSignal,
   paths?: readonly string[],
 ): Promise<ContextFolder> {
-  const context = contextParts(parts.engine)
+  const context = contextParts(deps.engine)
   const [scheme = '', location = ''] = identifier.split(/:\/\/(.*)/s)
   if (scheme === 'git') {
     const [, fragment = ''] = location.split(/#(.*)/s)
@@ -81,7 +81,7 @@ export async function openSource(
       keepGitDir: attrs['git.keepgitdir'] === 'true',
       submodules: attrs['git.skipsubmodules'] !== 'true',
     }
-    const { openAgent, readSecret } = parts
+    const { openAgent, readSecret } = deps
     return receiveRepository(address, { ...context, openAgent, readSecret }, signal)
   }
   if (isUnpacked) return receiveRemote(identifier, '', context, signal)
@@ -102,10 +102,10 @@ export async function openSource(
   const followed = patterns('local.followpaths')
   // Ignore `paths` if the source has its own selection, because they would widen it.
   const asked = followed.length > 0 ? followed : includes.length > 0 ? undefined : paths
-  return openClientFolder({ folder: location, includes, excludes, paths: asked }, parts, signal)
+  return openClientFolder({ folder: location, includes, excludes, paths: asked }, deps, signal)
 }
 
-function contextParts({ store, kernel, registry }: FolderParts['engine']): RemoteContextParts {
+function contextParts({ store, kernel, registry }: FolderDeps['engine']): RemoteContextParts {
   return { layers: store.layers, kernel, web: registry, keepsOwners: true }
 }
 

@@ -7,14 +7,14 @@ import type { BuildClient } from '../session/client-session.ts'
 import { folderSender } from '../session/receive-files.ts'
 import { SmallFiles } from '../session/small-files.ts'
 import type { LoadedDockerfile } from './check-definition.ts'
-import type { FolderParts } from './open-folder.ts'
+import type { FolderDeps } from './open-folder.ts'
 
 const IGNORE_FILE = '.dockerignore'
 
 /** Reads the Dockerfile and ignore patterns from the client. NAME.dockerignore takes precedence over .dockerignore. */
 export async function readDefinition(
   name: string,
-  { build, ownerOf }: Pick<FolderParts, 'ownerOf'> & { readonly build: ClientBuild },
+  { build, ownerOf }: Pick<FolderDeps, 'ownerOf'> & { readonly build: ClientBuild },
   hasContext: boolean,
   signal: AbortSignal,
 ): Promise<LoadedDockerfile> {

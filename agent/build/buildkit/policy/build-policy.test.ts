@@ -6,7 +6,7 @@ import type {
   SourceRule,
 } from '../../../../src/api/generated/buildkit/policy.ts'
 import { make, type Draft } from '../../../../src/api/codec/codec.ts'
-import { BuildPolicy, type PolicyParts } from './build-policy.ts'
+import { BuildPolicy, type PolicyDeps } from './build-policy.ts'
 
 const [ALLOW, DENY, CONVERT] = [0, 1, 2]
 const DIGEST = `sha256:${'a'.repeat(64)}`
@@ -18,16 +18,16 @@ function policyOf(
 ): BuildPolicy {
   const unary = async (_method: unknown, request: CheckPolicyRequest) =>
     make('CheckPolicyResponse', decide?.(request) ?? {})
-  const parts: PolicyParts = {
+  const deps: PolicyDeps = {
     rules: [make('SourceRules', { rules })],
-    verifier: decide && ({ unary } as PolicyParts['verifier']),
+    verifier: decide && ({ unary } as PolicyDeps['verifier']),
     architecture: 'amd64',
     resolve: async name => {
       const isLocal = !name.includes('remote')
       return { isLocal, digest: isLocal ? undefined : DIGEST, configDigest: 'sha256:1', config: Buffer.from('{}') }
     },
   }
-  return new BuildPolicy(parts, new AbortController().signal)
+  return new BuildPolicy(deps, new AbortController().signal)
 }
 const rule = (action: number, identifier: string, updates?: Draft<SourceRule['updates']>): Draft<SourceRule> => ({
   action,

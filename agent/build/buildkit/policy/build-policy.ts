@@ -15,7 +15,7 @@ const IMAGE = 'docker-image://'
 /** Limit of round trips (metadata requests and conversions) with the client's verifier for one source. */
 const ROUNDS_MAX = 10
 
-export interface PolicyParts {
+export interface PolicyDeps {
   readonly rules: readonly SourceRules[]
   /** The client that is asked after the rules have been applied, such as buildx with a Dockerfile.rego. */
   readonly verifier: Pick<BuildClient, 'unary'> | undefined
@@ -26,22 +26,22 @@ export interface PolicyParts {
 
 /** What a client allows its build to read. Each source is decided once. */
 export class BuildPolicy implements SourcePolicy {
-  readonly #parts: PolicyParts
+  readonly #deps: PolicyDeps
   readonly #signal: AbortSignal
   readonly #applyRules: (source: LlbSource) => LlbSource
   readonly #decided = new Map<string, Promise<LlbSource>>()
   readonly #resolved = new Map<string, Promise<ResolvedImage>>()
 
   /** @throws `bad-parameter` (invalid-argument) */
-  constructor(parts: PolicyParts, signal: AbortSignal) {
-    this.#parts = parts
+  constructor(deps: PolicyDeps, signal: AbortSignal) {
+    this.#deps = deps
     this.#signal = signal
-    this.#applyRules = readSourceRules(parts.rules)
+    this.#applyRules = readSourceRules(deps.rules)
   }
 
   /** Checks an image by name, and again with its resolved digest, so that the build pulls exactly what was approved. */
   async image(name: string, platformName: string): Promise<string> {
-    const platform = parsePlatform(platformName || 'linux', { os: 'linux', architecture: this.#parts.architecture })
+    const platform = parsePlatform(platformName || 'linux', { os: 'linux', architecture: this.#deps.architecture })
     const named = await this.#decideImage(name, platform)
     if (named.includes('@')) return named
     const { isLocal, digest } = await this.#resolve(named, platform)
@@ -73,7 +73,7 @@ export class BuildPolicy implements SourcePolicy {
   }
 
   async #ask(given: LlbSource, platform: Platform | undefined): Promise<LlbSource> {
-    const { verifier } = this.#parts
+    const { verifier } = this.#deps
     let source = this.#applyRules(given)
     if (verifier === undefined) return source
     let image: SourceImageFacts | undefined
@@ -102,9 +102,7 @@ export class BuildPolicy implements SourcePolicy {
   }
 
   #resolve(name: string, platform: Platform): Promise<ResolvedImage> {
-    return once(this.#resolved, `${fullName(name)} ${platformText(platform)}`, () =>
-      this.#parts.resolve(name, platform),
-    )
+    return once(this.#resolved, `${fullName(name)} ${platformText(platform)}`, () => this.#deps.resolve(name, platform))
   }
 }
 

@@ -12,7 +12,7 @@ import type { ClientSessions } from '../session/client-session.ts'
 import { RequestSession } from './request-session.ts'
 import { hasArchive, isImage, toSolveRequest, UPLOAD_REQUEST } from './to-solve-request.ts'
 
-interface PostedParts {
+interface PostedDeps {
   readonly builds: ClientBuilds
   readonly sessions: ClientSessions
   readonly engine: Pick<BuilderParts, 'random'>
@@ -21,16 +21,16 @@ interface PostedParts {
 
 /** Builds of POST /build?version=2, by which SDKs ask for BuildKit. Each becomes one Control.Solve. */
 export class PostedBuilds {
-  readonly #parts: PostedParts
+  readonly #deps: PostedDeps
   /** Running builds, with the ids by which their clients may cancel them. */
   readonly #running = new Map<ClientBuild, string>()
 
-  constructor(parts: PostedParts) {
-    this.#parts = parts
+  constructor(deps: PostedDeps) {
+    this.#deps = deps
   }
 
   async *build(request: PostedBuild, body: Readable, signal: AbortSignal): AsyncGenerator<BuildMessage, void> {
-    const { sessions, engine } = this.#parts
+    const { sessions, engine } = this.#deps
     const { buildId, remote } = request
     if (buildId.startsWith(`${UPLOAD_REQUEST}:`)) return await this.#offerUpload(request, body, signal)
     using upload = remote === UPLOAD_REQUEST ? await this.#findUpload(buildId, signal) : undefined
@@ -56,9 +56,9 @@ export class PostedBuilds {
     session: RequestSession,
     signal: AbortSignal,
   ): AsyncGenerator<BuildMessage, ExportAnswer> {
-    const build = this.#parts.builds.get(call.ref)
+    const build = this.#deps.builds.get(call.ref)
     if (request.buildId !== '') this.#running.set(build, request.buildId)
-    const answer = this.#parts.solve(call, signal).finally(() => this.#running.delete(build))
+    const answer = this.#deps.solve(call, signal).finally(() => this.#running.delete(build))
     const ended = Promise.allSettled([answer])
     if (request.quiet && (await ended)[0].status === 'fulfilled') return await answer
     // Wait for the archive first: proxies may stop forwarding a request body once the response has begun.
@@ -71,12 +71,12 @@ export class PostedBuilds {
   /** Keeps the request with the archive open until its build has ended. */
   async #offerUpload(request: PostedBuild, body: Readable, signal: AbortSignal): Promise<void> {
     using upload = new RequestSession(request, body)
-    this.#parts.sessions.add(uploadKey(request.buildId), upload, '')
+    this.#deps.sessions.add(uploadKey(request.buildId), upload, '')
     await abortable(upload.closed.promise, signal)
   }
 
   async #findUpload(buildId: string, signal: AbortSignal): Promise<RequestSession | undefined> {
-    const found = await this.#parts.sessions.find(uploadKey(`${UPLOAD_REQUEST}:${buildId}`), signal)
+    const found = await this.#deps.sessions.find(uploadKey(`${UPLOAD_REQUEST}:${buildId}`), signal)
     return found instanceof RequestSession ? found : undefined
   }
 }

@@ -1,6 +1,6 @@
 import type { StepExchange, UsedStep } from '../../../../src/api/engine/build-request.ts'
 import { messageOf } from '../../../../src/base/errors.ts'
-import type { ExportParts } from '../export-parts.ts'
+import type { ExportDeps } from '../export-parts.ts'
 import type { CacheSource } from './cache-place.ts'
 import { openCache, type OpenCache } from './open-cache.ts'
 
@@ -19,16 +19,16 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
   /** All steps that the build has used, by key. */
   readonly steps = new Map<string, UsedStep>()
   readonly #options: ExchangeOptions
-  readonly #parts: ExportParts
+  readonly #deps: ExportDeps
   readonly #signal: AbortSignal
   readonly #pins = new Map<string, Promise<() => Promise<void>>>()
   #caches: Promise<readonly (OpenCache & { readonly name: string })[]> | undefined
   /** Layer downloads, by the cache's index and the layer. */
   readonly #fetched = new Map<string, Promise<boolean>>()
 
-  constructor(options: ExchangeOptions, parts: ExportParts, signal: AbortSignal) {
+  constructor(options: ExchangeOptions, deps: ExportDeps, signal: AbortSignal) {
     this.#options = options
-    this.#parts = parts
+    this.#deps = deps
     this.#signal = signal
   }
 
@@ -61,7 +61,7 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
   }
 
   #pin(layer: string): Promise<unknown> {
-    const pin = this.#pins.get(layer) ?? this.#parts.store.pin([layer])
+    const pin = this.#pins.get(layer) ?? this.#deps.store.pin([layer])
     this.#pins.set(layer, pin)
     return pin
   }
@@ -69,9 +69,9 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
   async #open(source: CacheSource): Promise<readonly (OpenCache & { readonly name: string })[]> {
     if (source.type === 'skipped') return []
     const { name } = source
-    const step = this.#parts.progress.begin(`importing cache manifest from ${name}`)
+    const step = this.#deps.progress.begin(`importing cache manifest from ${name}`)
     try {
-      const caches = await (this.#options.open ?? openCache)(source, this.#parts, this.#signal)
+      const caches = await (this.#options.open ?? openCache)(source, this.#deps, this.#signal)
       if (caches.every(({ steps }) => steps.size === 0)) step.log('it has no steps of this version of shoal\n')
       step.end()
       return caches.map(cache => ({ ...cache, name }))
@@ -85,8 +85,8 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
   async #fetch({ name, fetch }: OpenCache & { readonly name: string }, layer: string): Promise<boolean> {
     this.#signal.throwIfAborted()
     await this.#pin(layer)
-    if ((await this.#parts.store.layers.get(layer)) !== undefined) return true
-    const step = this.#parts.progress.begin(`importing cache layer ${layer.slice(7, 19)} from ${name}`)
+    if ((await this.#deps.store.layers.get(layer)) !== undefined) return true
+    const step = this.#deps.progress.begin(`importing cache layer ${layer.slice(7, 19)} from ${name}`)
     try {
       await fetch(layer)
       step.end()

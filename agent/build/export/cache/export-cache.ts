@@ -1,7 +1,7 @@
 import type { UsedStep } from '../../../../src/api/engine/build-request.ts'
 import { familiarKey } from '../../../../src/api/engine/image-reference.ts'
 import { ClientStore } from '../../buildkit/session/client-store.ts'
-import type { ExportAnswer, ExportParts } from '../export-parts.ts'
+import type { ExportAnswer, ExportDeps } from '../export-parts.ts'
 import { imageDocuments, type ImageLayout } from '../image-layout.ts'
 import { openLayers, type PackedLayer } from '../layer-blobs.ts'
 import { pushLayout } from '../push-layout.ts'
@@ -13,25 +13,25 @@ export async function exportCache(
   target: Extract<CacheTarget, { readonly name: string }>,
   steps: readonly UsedStep[],
   resultLayers: readonly string[],
-  parts: ExportParts,
+  deps: ExportDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { type, name, compression } = target
-  const image = cacheImage(target.isAll ? steps : stepsOf(resultLayers, steps), parts.architecture)
+  const image = cacheImage(target.isAll ? steps : stepsOf(resultLayers, steps), deps.architecture)
   const describe = (layers: ReadonlyMap<string, PackedLayer>): ImageLayout => {
     const { config, manifest } = imageDocuments(image, layers, target)
     return { top: manifest, manifests: [], blobs: [config] }
   }
-  const step = parts.progress.begin(`exporting cache to ${type === 'local' ? 'client directory' : 'registry'}`)
+  const step = deps.progress.begin(`exporting cache to ${type === 'local' ? 'client directory' : 'registry'}`)
   try {
     if (type === 'registry') {
-      await pushLayout({ ...target, diffIds: image.diffIds, isByDigest: false }, describe, parts, signal)
+      await pushLayout({ ...target, diffIds: image.diffIds, isByDigest: false }, describe, deps, signal)
       step.reportDone(`pushing ${familiarKey(name)}`)
       step.end()
       return {}
     }
-    const folder = new ClientStore(parts.client, `local:${name}`, signal)
-    await using layers = await openLayers(image.diffIds, compression, parts, signal)
+    const folder = new ClientStore(deps.client, `local:${name}`, signal)
+    await using layers = await openLayers(image.diffIds, compression, deps, signal)
     const { top, blobs } = describe(layers.packed)
     for (const blob of [...layers.blobs, ...blobs, top]) await folder.write(blob)
     step.end()

@@ -6,7 +6,7 @@ import { MANIFEST_BYTES_MAX, parseManifest, type Descriptor } from '../../../eng
 import type { RepositoryClient } from '../../../engine/registry/repository-client.ts'
 import { ClientStore } from '../../buildkit/session/client-store.ts'
 import { credentialsFor } from '../../buildkit/session/credentials.ts'
-import type { ExportParts } from '../export-parts.ts'
+import type { ExportDeps } from '../export-parts.ts'
 import { stepsIn } from './cache-image.ts'
 import type { CacheSource } from './cache-place.ts'
 
@@ -27,14 +27,14 @@ type FetchLayer = (blob: Descriptor, layer: string) => Promise<void>
 /** Reads a cache's steps, for each of its platforms. Layers are fetched only when a step needs them. */
 export async function openCache(
   source: Exclude<CacheSource, { readonly type: 'skipped' }>,
-  parts: ExportParts,
+  deps: ExportDeps,
   signal: AbortSignal,
 ): Promise<readonly OpenCache[]> {
-  return source.type === 'local' ? inFolder(source, parts, signal) : inImage(source.name, parts, signal)
+  return source.type === 'local' ? inFolder(source, deps, signal) : inImage(source.name, deps, signal)
 }
 
-async function inImage(name: string, parts: ExportParts, signal: AbortSignal): Promise<readonly OpenCache[]> {
-  const { store, registry, client } = parts
+async function inImage(name: string, deps: ExportDeps, signal: AbortSignal): Promise<readonly OpenCache[]> {
+  const { store, registry, client } = deps
   const local = store.find(name)
   const steps = local === undefined ? new Map<string, null>() : stepsIn(await store.configBytes(local.id))
   if (steps.size > 0) return [{ steps, fetch: () => Promise.reject(malformedImage(`${name} was removed`)) }]
@@ -52,7 +52,7 @@ async function inImage(name: string, parts: ExportParts, signal: AbortSignal): P
 
 function inFolder(
   { name, digest }: { readonly name: string; readonly digest: string },
-  { client, store: { layers } }: ExportParts,
+  { client, store: { layers } }: ExportDeps,
   signal: AbortSignal,
 ): Promise<readonly OpenCache[]> {
   const folder = new ClientStore(client, `local:${name}`, signal)

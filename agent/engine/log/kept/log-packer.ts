@@ -14,7 +14,7 @@ const BATCH_BYTES_MAX = 1024 ** 2
 /** At least this many last lines are kept of a log that cannot be stored whole. */
 const RESCUED_LINES = 1000
 
-export interface LogPackerParts {
+export interface LogPackerDeps {
   readonly archive: LogArchive
   readonly compressor: Compressor
   readonly limits: () => KeptLimits
@@ -23,14 +23,14 @@ export interface LogPackerParts {
 
 /** Compresses the log of one removed task into the archive. Resumes where an interrupted daemon stopped. */
 export class LogPacker {
-  readonly #parts: LogPackerParts
+  readonly #deps: LogPackerDeps
   readonly #log: TaskLog
   readonly #signal: AbortSignal
   /** The time of the last stored line. */
   #stored: LineTime = EARLIEST
 
-  constructor(parts: LogPackerParts, log: TaskLog, signal: AbortSignal) {
-    this.#parts = parts
+  constructor(deps: LogPackerDeps, log: TaskLog, signal: AbortSignal) {
+    this.#deps = deps
     this.#log = log
     this.#signal = signal
   }
@@ -49,7 +49,7 @@ export class LogPacker {
       const end = await this.#readTail().finally(async () => (this.#signal.aborted ? undefined : deleteFiles()))
       await this.#storeTail(end.batch)
       if (!end.isAll)
-        this.#parts.logger.warn("only the end of a removed task's log is kept", {
+        this.#deps.logger.warn("only the end of a removed task's log is kept", {
           service,
           task,
           reason: messageOf(error),
@@ -60,7 +60,7 @@ export class LogPacker {
   }
 
   async #storeAll(): Promise<void> {
-    const { archive, limits } = this.#parts
+    const { archive, limits } = this.#deps
     const { container, task } = this.#log
     const storedBefore = await archive.storedBlocks(task.service, container)
     const bytesMax = Math.min(BATCH_BYTES_MAX, limits().segmentBytes)
@@ -80,9 +80,9 @@ export class LogPacker {
 
   async #store(batch: Batch): Promise<void> {
     if (batch.blocks.length === 0) return
-    const limits = this.#parts.limits()
+    const limits = this.#deps.limits()
     if (limits.isDiskFull) throw diskFull()
-    await this.#parts.archive.append(this.#log.task.service, batch, limits, this.#signal)
+    await this.#deps.archive.append(this.#log.task.service, batch, limits, this.#signal)
     this.#stored = batch.last
   }
 
@@ -97,7 +97,7 @@ export class LogPacker {
 
   async #storeTail(batch: Batch): Promise<void> {
     if (batch.blocks.length === 0) return
-    const { archive, limits } = this.#parts
+    const { archive, limits } = this.#deps
     const append = async (): Promise<void> => archive.append(this.#log.task.service, batch, limits(), this.#signal)
     await append().catch(async (error: unknown) => {
       const isFull = isDiskFull(error) || hasCode(error, 'disk-full')
@@ -107,7 +107,7 @@ export class LogPacker {
   }
 
   async #add(batch: Batch, block: LineBlock): Promise<Batch> {
-    const frame = await this.#parts.compressor.compress(block.text)
+    const frame = await this.#deps.compressor.compress(block.text)
     return {
       before: batch.before,
       blocks: [...batch.blocks, encodeBlock({ ...block, task: this.#log.task, frame })],

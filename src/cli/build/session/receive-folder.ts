@@ -9,7 +9,7 @@ import type { BytePath, FileCall } from './file-packets.ts'
 
 const NANOS_PER_SECOND = 1e9
 
-export interface ReceiveParts {
+export interface ReceiveDeps {
   readonly attributes: ExtendedAttributes
   readonly warn: (text: string) => void
   /** Whether to delete the files in the folder that are not part of the build result. */
@@ -17,9 +17,9 @@ export interface ReceiveParts {
 }
 
 /** Writes the files of a build result into a folder. The current user owns them. @throws `build-files-failed` */
-export async function receiveFolder(call: FileCall, folder: string, parts: ReceiveParts): Promise<void> {
+export async function receiveFolder(call: FileCall, folder: string, deps: ReceiveDeps): Promise<void> {
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
-  using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), parts)
+  using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), deps)
   let count = 0
   let isListed = false
   let isComplete = false
@@ -43,7 +43,7 @@ export async function receiveFolder(call: FileCall, folder: string, parts: Recei
  */
 class FolderWriter implements Disposable {
   readonly #root: BytePath
-  readonly #parts: ReceiveParts
+  readonly #deps: ReceiveDeps
   readonly #folders = new Map<BytePath, ClientFile>()
   /** Inodes of the folders: some file systems have several spellings for one name. */
   readonly #folderInodes = new Set<bigint>()
@@ -53,9 +53,9 @@ class FolderWriter implements Disposable {
   readonly #hardLinks: (readonly [path: BytePath, target: BytePath])[] = []
   readonly #awaited = new Map<number, { readonly path: BytePath; readonly stat: ClientFile; file?: number }>()
 
-  constructor(root: BytePath, parts: ReceiveParts) {
+  constructor(root: BytePath, deps: ReceiveDeps) {
     this.#root = root
-    this.#parts = parts
+    this.#deps = deps
   }
 
   get isWaiting(): boolean {
@@ -77,8 +77,8 @@ class FolderWriter implements Disposable {
       const place = this.#preparePath(path)
       const warning = makeLink(Buffer.from(stat.linkName), place)
       if (warning === undefined) fs.lutimesSync(place, timeOf(stat), timeOf(stat))
-      else this.#parts.warn(warning)
-    } else if (type !== GO_TYPE.file) this.#parts.warn(`skipped ${textOfPath(path)}: type=tar keeps devices and pipes`)
+      else this.#deps.warn(warning)
+    } else if (type !== GO_TYPE.file) this.#deps.warn(`skipped ${textOfPath(path)}: type=tar keeps devices and pipes`)
     else if (stat.linkName.length > 0) this.#hardLinks.push([path, bytePathOf(stat.linkName)])
     else this.#awaited.set(id, { path, stat })
     return this.#awaited.has(id)
@@ -91,7 +91,7 @@ class FolderWriter implements Disposable {
     const { path, stat } = awaited
     const file = (awaited.file ??= fs.openSync(this.#preparePath(path), 'wx', 0o600))
     if (data.length > 0) return fs.writeFileSync(file, data)
-    this.#parts.attributes.write(fsPathOf(this.#root, path), stat.xattrs)
+    this.#deps.attributes.write(fsPathOf(this.#root, path), stat.xattrs)
     fs.fchmodSync(file, permissionsOf(stat.mode))
     fs.futimesSync(file, timeOf(stat), timeOf(stat))
     this.#awaited.delete(id)
@@ -106,11 +106,11 @@ class FolderWriter implements Disposable {
         throw refused(`the result links ${textOfPath(path)} to an unknown file: ${textOfPath(target)}`)
       fs.linkSync(source, this.#preparePath(path))
     }
-    if (this.#parts.isMirror === true) this.#removeOthers()
+    if (this.#deps.isMirror === true) this.#removeOthers()
     // The innermost first: a folder may be read-only, and each new file changes its time.
     for (const [path, stat] of [...this.#folders].reverse()) {
       const place = fsPathOf(this.#root, path)
-      this.#parts.attributes.write(place, stat.xattrs)
+      this.#deps.attributes.write(place, stat.xattrs)
       fs.chmodSync(place, permissionsOf(stat.mode))
       fs.utimesSync(place, timeOf(stat), timeOf(stat))
     }

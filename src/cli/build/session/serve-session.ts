@@ -21,7 +21,7 @@ import type { BuildInputs } from '../request/inputs.ts'
 import type { BuildOutput } from '../request/outputs.ts'
 import { READ_FOLDER, WRITE_FOLDER } from './file-packets.ts'
 import { offerFiles, offerFolder } from './offered-folder.ts'
-import { receiveFolder, type ReceiveParts } from './receive-folder.ts'
+import { receiveFolder, type ReceiveDeps } from './receive-folder.ts'
 import { sendFolder } from './send-folder.ts'
 import { serveLayouts, type OfferedLayout } from './serve-layouts.ts'
 import { dataOf } from './ssh-agents.ts'
@@ -89,15 +89,15 @@ async function receiveOutput(
   call: SocketCall<Uint8Array, Uint8Array>,
   { stdout }: CliContext,
   outputs: readonly BuildOutput[],
-  parts: ReceiveParts,
+  deps: ReceiveDeps,
 ): Promise<void> {
   const [id = '0'] = call.header(OUTPUT_HEADER)
   const { kind, path = '' } = outputs[Number(id)]?.target ?? {}
-  if (kind === 'folder') return receiveFolder(typed(call, WRITE_FOLDER), path, parts)
+  if (kind === 'folder') return receiveFolder(typed(call, WRITE_FOLDER), path, deps)
   if (kind === 'mirror') {
     if (!call.header(MULTI_PLATFORM_HEADER).includes('1'))
       throw new ShoalError('not-implemented', 'not-supported', 'mode=delete of an output needs a newer daemon')
-    return receiveFolder(typed(call, WRITE_FOLDER), path, { ...parts, isMirror: true })
+    return receiveFolder(typed(call, WRITE_FOLDER), path, { ...deps, isMirror: true })
   }
   const bytes = dataOf(typed<BytesMessage, BytesMessage>(call, FILE_SEND_RPC.diffCopy).requests)
   if (kind === 'stdout') return pipeline(bytes, stdout, { end: false })

@@ -4,7 +4,7 @@ import { addMachines, type NewMachine } from '../../../machine/add-machines.ts'
 import { createMachines, describeBilled } from '../../../machine/create-machines.ts'
 import { SSH_DRIVER } from '../../../machine/drivers/driver-table.ts'
 import { KnownMachines } from '../../../machine/known-machines.ts'
-import { machineProblem, refuse, type MachineParts } from '../../../machine/machine-parts.ts'
+import { machineProblem, refuse, type MachineDeps } from '../../../machine/machine-parts.ts'
 import { orderMachines, type Orders } from '../../../machine/order-machines.ts'
 import { Logins } from '../../../machine/ssh/logins.ts'
 import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
@@ -34,8 +34,8 @@ export const MACHINE_ADD = command({
     const { flags } = input
     if ([flags.manager, flags.worker, flags.alone].filter(Boolean).length > 1)
       throw badUsage('use only one of --manager, --worker and --alone')
-    const parts = machineParts(context)
-    using packages = new Packages(flags.package, parts)
+    const deps = machineParts(context)
+    using packages = new Packages(flags.package, deps)
     const options = {
       clusterName: flags.cluster,
       isAlone: flags.alone,
@@ -50,23 +50,23 @@ export const MACHINE_ADD = command({
       daemonSettings: daemonSettings(flags),
     }
     const role: NewMachine['role'] = flags.manager ? 'manager' : flags.worker ? 'worker' : undefined
-    await using logins = new Logins(parts)
+    await using logins = new Logins(deps)
     let orders: Orders | undefined
     try {
       const { driver = SSH_DRIVER } = flags
       if (driver !== SSH_DRIVER) {
         const request = { ...options, driver, role, options: driverOptions(flags), keyFile: flags['ssh-key'] }
-        orders = await orderMachines(newNames(input, parts), request, parts)
+        orders = await orderMachines(newNames(input, deps), request, deps)
         if (flags.check) return print(context, CHECK_PASSED_MESSAGE)
       }
-      const machines = await (orders ? createMachines(orders, logins, parts) : logIn(input, logins, parts))
+      const machines = await (orders ? createMachines(orders, logins, deps) : logIn(input, logins, deps))
       const withRoles = machines.map((machine): NewMachine => ({ ...machine, role }))
-      const cluster = await addMachines(withRoles, options, parts)
+      const cluster = await addMachines(withRoles, options, deps)
       const next = cluster === undefined ? `${machines[0]?.host.hostname ?? ''} ps` : `${cluster} node ls`
       print(context, flags.check ? CHECK_PASSED_MESSAGE : `\nNext: shoal --context ${next}`)
     } catch (error) {
-      const billed = orders === undefined ? '' : describeBilled(orders, parts)
-      if (parts.signal.aborted && !flags.check) throw new UnfinishedError(error, `${RUN_AGAIN}\n${billed}`.trimEnd())
+      const billed = orders === undefined ? '' : describeBilled(orders, deps)
+      if (deps.signal.aborted && !flags.check) throw new UnfinishedError(error, `${RUN_AGAIN}\n${billed}`.trimEnd())
       if (!hasCode(error, 'machine-problems') && billed === '') throw error
       const again = 'Then run the same command again: it goes on where it stopped.'
       throw machineProblem(`\n${messageOf(error)}\n\n${again}\n${billed}`.trimEnd())
@@ -78,7 +78,7 @@ export const MACHINE_ADD = command({
 async function logIn(
   { words, given }: Input<typeof ADD_FLAGS>,
   logins: Logins,
-  { environment, signal }: MachineParts,
+  { environment, signal }: MachineDeps,
 ): Promise<readonly NewMachine[]> {
   const misplaced = DRIVER_ONLY.find(name => given.has(name))
   if (misplaced !== undefined) throw badUsage(`--${misplaced} needs --driver`)
@@ -99,7 +99,7 @@ async function logIn(
   return machines
 }
 
-function newNames({ words, flags }: Input<typeof ADD_FLAGS>, { environment }: MachineParts): readonly string[] {
+function newNames({ words, flags }: Input<typeof ADD_FLAGS>, { environment }: MachineDeps): readonly string[] {
   const { count = 0 } = flags
   if (words.length > 0 === count > 0) throw badUsage('give the new machines names, or their number with --count')
   if (count > MACHINES_MAX) throw badUsage(`--count is at most ${MACHINES_MAX}`)

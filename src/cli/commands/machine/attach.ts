@@ -12,8 +12,8 @@ export const MACHINE_ATTACH = command({
   words: [1, 1],
   flags: { cluster: text("Name of the cluster's context (default: the name it was created with)") },
   run: async (context, { words: [word = ''], flags }) => {
-    const parts = machineParts(context)
-    await using manager = await SshHost.open(parseSshTarget(word), parts)
-    print(context, `\nNext: shoal --context ${await attachCluster(manager, flags.cluster, parts)} node ls`)
+    const deps = machineParts(context)
+    await using manager = await SshHost.open(parseSshTarget(word), deps)
+    print(context, `\nNext: shoal --context ${await attachCluster(manager, flags.cluster, deps)} node ls`)
   },
 })

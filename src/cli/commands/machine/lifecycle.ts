@@ -23,9 +23,9 @@ export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Com
         // Rebooting further managers could cost the quorum.
         if (timedOutMachine !== undefined)
           throw machineProblem(`${name}: not restarted, because ${timedOutMachine} has not come back`)
-        const [machine, parts] = [namedMachine(context, (current = name)), machineParts(context)]
+        const [machine, deps] = [namedMachine(context, (current = name)), machineParts(context)]
         try {
-          await (action === 'restart' ? restartMachine(machine, parts) : powerMachine(machine, action, parts))
+          await (action === 'restart' ? restartMachine(machine, deps) : powerMachine(machine, action, deps))
         } catch (error) {
           if (action === 'restart' && hasCode(error, 'machine-timeout')) timedOutMachine = name
           throw error

@@ -1,6 +1,6 @@
 import { printable } from '../../../base/text/printable.ts'
 import { KnownMachines, type KnownMachine } from '../../../machine/known-machines.ts'
-import type { MachineParts } from '../../../machine/machine-parts.ts'
+import type { MachineDeps } from '../../../machine/machine-parts.ts'
 import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { texts } from '../../command/flag.ts'
@@ -16,7 +16,7 @@ export const PACKAGE_FLAG = texts(
   { value: 'file' },
 )
 
-export function machineParts({ environment, clock, signal, stdout }: CliContext): MachineParts {
+export function machineParts({ environment, clock, signal, stdout }: CliContext): MachineDeps {
   return {
     environment,
     clock,

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { withInterruptNote } from '../../../base/unfinished.ts'
-import type { AdoptParts } from '../../../machine/adopt/adopt-host.ts'
+import type { AdoptDeps } from '../../../machine/adopt/adopt-host.ts'
 import { adoptSwarm } from '../../../machine/adopt/adopt-swarm.ts'
 import { finishSwarm } from '../../../machine/adopt/finish-swarm.ts'
 import { adoptHostOf, setUpShoal } from '../../../machine/adopt/over-ssh.ts'
@@ -65,7 +65,7 @@ async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<v
   const sshHosts = new Set<SshHost>()
   for (const target of targets) sshHosts.add(await logins.open(target))
   const hosts = [...sshHosts].map(adoptHostOf)
-  const parts: AdoptParts = {
+  const deps: AdoptDeps = {
     clock: context.clock,
     signal: context.signal,
     report: line => print(context, line),
@@ -78,8 +78,8 @@ async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<v
     isCheck: flags.check,
     confirm: async (question: string) => (flags.yes ? undefined : askToGoOn(context, question)),
   }
-  if (flags.back) return await returnSwarm(hosts, selection, parts)
-  if (flags.finish) return await finishSwarm(hosts, selection, parts)
+  if (flags.back) return await returnSwarm(hosts, selection, deps)
+  if (flags.finish) return await finishSwarm(hosts, selection, deps)
   const pools = flags['default-addr-pool'].flatMap(pool => pool.split(','))
   const setUpOptions = {
     clusterName: flags.cluster,
@@ -103,7 +103,7 @@ async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<v
       mayReadSecrets: flags['read-secrets'],
       askSecret: async name => askSecret(context, name),
     },
-    parts,
+    deps,
   )
   if (cluster !== undefined)
     print(

@@ -4,11 +4,11 @@ import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { streamOf } from '../../../base/rpc.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
-import type { FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureDeps } from '../../../daemon/feature.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import type { OidcIssuers } from '../node/issuers.ts'
 
-export interface OidcDeps extends Pick<FeatureParts, 'clock' | 'random'> {
+export interface OidcDeps extends Pick<FeatureDeps, 'clock' | 'random'> {
   readonly store: AccessStoreClient
   /** Returns the OIDC client. Its libraries are loaded on the first call. */
   readonly issuers: () => Promise<OidcIssuers>
@@ -24,7 +24,7 @@ export interface AccessStoreClient {
   originOf(state: AccessState): string
 }
 
-export function createAccessStoreClient(deps: Pick<FeatureParts, 'swarm' | 'dashboardOrigin'>): AccessStoreClient {
+export function createAccessStoreClient(deps: Pick<FeatureDeps, 'swarm' | 'dashboardOrigin'>): AccessStoreClient {
   const message = `tokens and single sign-on need ${versionNeeded('tokens')} on all managers: upgrade them`
   const call = managerCaller(deps.swarm, () => new ShoalError('failed-precondition', 'managers-outdated', message))
   return {

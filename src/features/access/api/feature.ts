@@ -1,6 +1,6 @@
 import { systemRoots } from '../../../system/system-roots.ts'
 import { proxiesOf } from '../../../daemon/config/proxies.ts'
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../../daemon/feature.ts'
 import type { OidcIssuers } from '../node/issuers.ts'
 import { createAccessStoreClient } from './access-store.ts'
 import { createInvitationsBackend, invitationRoutes } from './invitation-routes.ts'
@@ -13,7 +13,7 @@ import { trustRoutes } from './trust-routes.ts'
  * checked in src/dashboard/gate.
  */
 export function accessApi(
-  deps: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>,
+  deps: Pick<FeatureDeps, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>,
 ): FeatureApi {
   const { swarm, live, clock, random } = deps
   const network = {

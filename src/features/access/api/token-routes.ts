@@ -5,7 +5,7 @@ import { WARNING_HEADER } from '../../../api/engine/warning-header.ts'
 import type { AccessToken } from '../../../api/generated/access.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { createId } from '../../../base/ids.ts'
-import type { FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureDeps } from '../../../daemon/feature.ts'
 import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import { object, STRINGS } from '../../../http/json/shape.ts'
@@ -23,7 +23,7 @@ const isLoggableName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
 /** Routes that create, list and revoke tokens. Invitations are listed and revoked here too. */
 export function tokenRoutes(
   store: AccessStoreClient,
-  { clock, random }: Pick<FeatureParts, 'clock' | 'random'>,
+  { clock, random }: Pick<FeatureDeps, 'clock' | 'random'>,
 ): RuledRoute[] {
   return [
     ruledRoute('GET', '/shoal/tokens', ADMIN, async ({ signal }) => {

@@ -10,7 +10,7 @@ import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import type { LiveConfig } from '../../../daemon/config/live-config.ts'
 import { badConfig } from '../../../daemon/config/settings/setting-types.ts'
 import type { Dashboard } from '../../../daemon/node-feature.ts'
-import type { GateParts } from '../../../dashboard/gate/gate.ts'
+import type { GateDeps } from '../../../dashboard/gate/gate.ts'
 import { findPageFolder } from '../../../dashboard/gate/page-files.ts'
 import { TeamGate, type KeyPair } from '../../../dashboard/gate/team-gate.ts'
 import { TeamSessions } from '../../../dashboard/gate/team-sessions.ts'
@@ -67,7 +67,7 @@ export async function openTeamAccess(
 export function commonGateDeps(
   sessions: TeamSessions,
   { server, record }: Pick<TeamAccessDeps, 'server' | 'record'>,
-): Omit<GateParts, 'isOwnName'> {
+): Omit<GateDeps, 'isOwnName'> {
   return {
     sessions,
     pageFolder: findPageFolder(process.argv[1] ?? ''),

@@ -22,17 +22,17 @@ const IDLE_MS = 60_000
  * present one, which later starts again, as it does under a new leader.
  */
 export class BackupRunner implements LeaderService {
-  readonly #parts: FeatureParts
+  readonly #deps: FeatureParts
   readonly #link: RepositoryLink
   readonly #group: TaskGroup
   readonly #alarm: Alarm
   #present: { readonly run: RunContext; readonly stop: AbortController } | undefined
 
-  constructor(parts: FeatureParts, link: RepositoryLink) {
-    this.#parts = parts
+  constructor(deps: FeatureParts, link: RepositoryLink) {
+    this.#deps = deps
     this.#link = link
-    this.#group = new TaskGroup(parts.logger)
-    this.#alarm = new Alarm(parts.clock)
+    this.#group = new TaskGroup(deps.logger)
+    this.#alarm = new Alarm(deps.clock)
   }
 
   start(): void {
@@ -40,7 +40,7 @@ export class BackupRunner implements LeaderService {
       for (;;)
         await this.#next(signal).catch(async (err: unknown) => {
           signal.throwIfAborted()
-          this.#parts.logger.info('a backup, test or restore was interrupted', { err })
+          this.#deps.logger.info('a backup, test or restore was interrupted', { err })
           await this.#alarm.wait(RETRY_MS, signal)
         })
     })
@@ -48,7 +48,7 @@ export class BackupRunner implements LeaderService {
 
   /** Call it after a change of the plan or the queue. */
   wake(): void {
-    if (this.#present?.run.id !== openRuns(this.#parts.store.view())[0]?.id)
+    if (this.#present?.run.id !== openRuns(this.#deps.store.view())[0]?.id)
       this.#present?.stop.abort(new Error('another run comes first'))
     this.#alarm.ring()
   }
@@ -72,7 +72,7 @@ export class BackupRunner implements LeaderService {
   }
 
   async #next(signal: AbortSignal): Promise<void> {
-    const { store, clock, random } = this.#parts
+    const { store, clock, random } = this.#deps
     const nowMs = clock.nowMs()
     const [stored] = openRuns(store.view())
     if (stored === undefined) {
@@ -83,7 +83,7 @@ export class BackupRunner implements LeaderService {
     }
     signal.throwIfAborted()
     const stop = new AbortController()
-    this.#present = { run: new RunContext(this.#parts, this.#link, stored, stop.signal), stop }
+    this.#present = { run: new RunContext(this.#deps, this.#link, stored, stop.signal), stop }
     await carryOut(this.#present.run).finally(() => (this.#present = undefined))
   }
 }

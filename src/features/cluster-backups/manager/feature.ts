@@ -58,8 +58,8 @@ export function clusterBackups(): ManagerFeature<BackupWork> {
     findProblems: scene => [...clusterBackupFindings(scene), ...restoreFindings(scene)],
     adjustProblems: (_scene, findings) => withoutTests(findings),
     protectionNote,
-    lead: parts => {
-      const runner = new BackupRunner(parts, link)
+    lead: deps => {
+      const runner = new BackupRunner(deps, link)
       return { runner, services: [runner] }
     },
     rpcs: (parts, work) => [...planRpcs(parts, link, work), ...runRpcs(parts, link, work)],

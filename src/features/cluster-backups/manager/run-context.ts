@@ -18,28 +18,28 @@ export class RunContext {
   readonly order: BackupOrder
   /** What the run is doing, for the clients that follow it. */
   progress = 'Starting'
-  readonly #parts: FeatureParts
+  readonly #deps: FeatureParts
   readonly #link: RepositoryLink
   readonly #signal: AbortSignal
 
-  constructor(parts: FeatureParts, link: RepositoryLink, run: BackupRun, signal: AbortSignal) {
+  constructor(deps: FeatureParts, link: RepositoryLink, run: BackupRun, signal: AbortSignal) {
     this.id = run.id
     this.order = run.order ?? make('BackupOrder', {})
-    this.#parts = parts
+    this.#deps = deps
     this.#link = link
     this.#signal = signal
   }
 
   get view(): StoreView {
-    return this.#parts.store.view()
+    return this.#deps.store.view()
   }
 
   get nowMs(): number {
-    return this.#parts.clock.nowMs()
+    return this.#deps.clock.nowMs()
   }
 
   get managerId(): string {
-    return this.#parts.nodeId
+    return this.#deps.nodeId
   }
 
   get stored(): BackupRun {
@@ -52,13 +52,13 @@ export class RunContext {
   }
 
   createId(): string {
-    return createId(this.#parts.random)
+    return createId(this.#deps.random)
   }
 
   /** Runs a transaction. If the store repeats it, `nextId` repeats its ids. */
   update<T>(change: (tx: StoreTx, nextId: () => string) => T): Promise<T> {
     const ids: string[] = []
-    return this.#parts.store.update(tx => {
+    return this.#deps.store.update(tx => {
       this.#signal.throwIfAborted()
       let at = 0
       return change(tx, () => (ids[at++] ??= this.createId()))
@@ -82,7 +82,7 @@ export class RunContext {
 
   /** Waits for a state of the store. @returns false on a timeout */
   async until(isReached: (view: StoreView) => boolean, timeoutMs = Infinity): Promise<boolean> {
-    const options = { clock: this.#parts.clock, intervalMs: POLL_MS, timeoutMs, signal: this.#signal }
+    const options = { clock: this.#deps.clock, intervalMs: POLL_MS, timeoutMs, signal: this.#signal }
     return (await poll(() => isReached(this.view), options)) === true
   }
 

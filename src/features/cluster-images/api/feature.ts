@@ -1,7 +1,7 @@
 import { readImageVolumes } from '../../../../agent/engine/registry/describe-image.ts'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../../daemon/feature.ts'
 import { ADMIN, ruledRoute, scoped, type RuledRoute } from '../../../http/access/route-rules.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
@@ -14,7 +14,7 @@ import { StackImages } from './stack-images.ts'
 import { stackImageRoutes } from './stack-routes.ts'
 
 /** API routes for images that are pushed to the cluster instead of a registry, or built in the cluster. */
-export function clusterImagesApi(given: FeatureParts): FeatureApi {
+export function clusterImagesApi(given: FeatureDeps): FeatureApi {
   const { swarm, imageBlobs: blobs, engine, taskAccess, builds, clock, logger } = given
   const deps = { swarm, blobs, uploads: new DeployerUploads(blobs, clock), engineImages: engine.imageStore, logger }
   const backend = createPushedImagesBackend(deps)
@@ -26,7 +26,7 @@ export function clusterImagesApi(given: FeatureParts): FeatureApi {
   }
 }
 
-type ImageVolumesDeps = Pick<FeatureParts, 'engine' | 'imageBlobs'>
+type ImageVolumesDeps = Pick<FeatureDeps, 'engine' | 'imageBlobs'>
 
 /** The route that lists an image's VOLUME paths, which `shoal up` needs before any node has pulled the image. */
 function imageVolumesRoute(deps: ImageVolumesDeps): RuledRoute {

@@ -7,7 +7,7 @@ import { checkInScope, isInScope } from '../../../api/swarm/stack-scope.ts'
 import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { managerCaller, type CallManager } from '../../../daemon/api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../../daemon/feature.ts'
 import { admin, ANYONE, ruledRoute, scoped, VIEWER } from '../../../http/access/route-rules.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import { commitToJson } from '../../../http/convert/stack.ts'
@@ -55,7 +55,7 @@ const FOLLOW_REQUEST = object({
   RegistryAuth: 'string',
 })
 
-type Deps = Pick<FeatureParts, 'swarm' | 'live' | 'random' | 'dashboardOrigin'>
+type Deps = Pick<FeatureDeps, 'swarm' | 'live' | 'random' | 'dashboardOrigin'>
 
 /** API routes that configure, inspect and trigger git sync. The fetching and deploying is in node/feature.ts. */
 export function gitSyncApi(deps: Deps): FeatureApi {

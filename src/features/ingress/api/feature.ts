@@ -1,7 +1,7 @@
 import { isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
 import { isInScope, overlaps, scopeIn, SHARED_WITH, type StackScope } from '../../../api/swarm/stack-scope.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../../daemon/feature.ts'
 import { ADMIN, ruledRoute, scoped } from '../../../http/access/route-rules.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
@@ -17,7 +17,7 @@ import { ingressToJson, type IngressObjects } from './status.ts'
  * come from labels, which other roles cannot see, and the log contains client addresses and paths with tokens.
  * Deployers may list and check their own routes.
  */
-export function ingressApi(deps: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
+export function ingressApi(deps: Pick<FeatureDeps, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
   const { control: backend, clock, taskAccess } = deps
   const ingressOf = createNodeIngressLookup(taskAccess, deps.ingress)
   const checkDeps = (): CheckDeps => ({ ingressOf, clock, selfId: taskAccess.self()?.nodeId })

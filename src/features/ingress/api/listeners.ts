@@ -1,7 +1,7 @@
 import { isInScope, type StackScope } from '../../../api/swarm/stack-scope.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { isTaskDesired, isTaskServing } from '../../../api/swarm/task-state.ts'
-import type { FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureDeps } from '../../../daemon/feature.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import type { ServiceListeners } from '../model.ts'
@@ -12,7 +12,7 @@ const NODE_TIMEOUT_MS = 5_000
 /** Where the newest serving task of a service listens. Empty if there is no such task, or its node does not answer. */
 export async function readListeners(
   { serviceId, scope }: { readonly serviceId: string; readonly scope: StackScope | undefined },
-  { control: backend, ingressOf, clock }: CheckDeps & Pick<FeatureParts, 'control'>,
+  { control: backend, ingressOf, clock }: CheckDeps & Pick<FeatureDeps, 'control'>,
   signal: AbortSignal,
 ): Promise<ServiceListeners> {
   const [task] = (await control(backend.list('task', { service: [serviceId] }, signal)))

@@ -1,4 +1,4 @@
-import type { FeatureApi, FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureApi, FeatureDeps } from '../../../daemon/feature.ts'
 import { askNode } from '../../../daemon/task-access/ask-node.ts'
 import { deployerControl } from '../../../http/access/deployer-control.ts'
 import { admin, ruledRoute, scoped, VIEWER } from '../../../http/access/route-rules.ts'
@@ -7,7 +7,7 @@ import type { NodeLogs } from '../node/node-logs.ts'
 import type { LogRouteDeps } from './log-routes.ts'
 
 /** API routes that search and purge service logs. Viewers may search, since they can read the same lines anyway. */
-export function logRetentionApi(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ownLogs'>): FeatureApi {
+export function logRetentionApi(given: Pick<FeatureDeps, 'control' | 'clock' | 'taskAccess' | 'ownLogs'>): FeatureApi {
   const { control, clock, taskAccess, ownLogs } = given
   const logsOf = (nodeId: string): NodeLogs =>
     taskAccess.self()?.nodeId === nodeId

@@ -6,7 +6,7 @@ import type { LocalEngine } from '../../../../agent/engine/local-engine.ts'
 import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { FeatureParts } from '../../../daemon/feature.ts'
+import type { FeatureDeps } from '../../../daemon/feature.ts'
 import type { NodeFeature } from '../../../daemon/node-feature.ts'
 import { admin, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { statHeader } from '../../../http/routes/container-files.ts'
@@ -21,7 +21,7 @@ import type { StickyVolumesBackend } from '../api/sticky-volume-routes.ts'
 export const VOLUMES_NODE: NodeFeature = { routes: ({ engine }, guard) => nodeVolumeFileRoutes(engine, guard) }
 
 type Engine = Pick<LocalEngine, 'volumeArchives' | 'volumes'>
-type FileRouteDeps = Pick<FeatureParts, 'control' | 'taskAccess'> & { readonly engine: Engine }
+type FileRouteDeps = Pick<FeatureDeps, 'control' | 'taskAccess'> & { readonly engine: Engine }
 
 interface FileOperation {
   readonly method: 'HEAD' | 'GET' | 'PUT' | 'DELETE'

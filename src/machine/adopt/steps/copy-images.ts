@@ -6,7 +6,7 @@ import type { Node } from '../../../api/engine/swarm-json.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import type { AdoptHost, AdoptParts } from '../adopt-host.ts'
+import type { AdoptHost, AdoptDeps } from '../adopt-host.ts'
 import { pinsInShoal } from '../plan/data-placement.ts'
 import { allowedNodes, hostnameOf } from '../plan/placement.ts'
 import type { PlannedService } from '../plan/service-needs.ts'
@@ -37,7 +37,7 @@ export async function copyImage(
     nodes,
     all,
   }: { readonly hosts: readonly AdoptHost[]; readonly nodes: readonly Node[]; readonly all: readonly PlannedService[] },
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<string> {
   const name = service.spec.TaskTemplate?.ContainerSpec?.Image ?? ''
   const allowed = allowedNodes(withConstraints(service.spec, pinsInShoal(service, all, nodes)), nodes)
@@ -46,11 +46,11 @@ export async function copyImage(
   const sources = found.filter((each): each is Source => each.image !== undefined)
   const reference = IMAGE_ID.test(name) ? undefined : parseReference(name)
   if (reference?.digest !== undefined || sources.length === 0) {
-    const failures = (await inParallel(targets, async host => pull(host, name, parts))).flat()
+    const failures = (await inParallel(targets, async host => pull(host, name, deps))).flat()
     if (failures.length === 0 || (sources.length === 0 && service.running === 0)) return name
     if (sources.length === 0)
       throw refusal(`no node has the image ${name}, and ${failures[0] ?? ''}: try --with-registry-auth`)
-    parts.report(`  ${failures[0] ?? ''}; copying dockerd's image instead`)
+    deps.report(`  ${failures[0] ?? ''}; copying dockerd's image instead`)
   }
   const repository = reference === undefined ? 'adopted' : familiarRepository(reference.repository)
   const digest = reference === undefined ? name : reference.digest
@@ -64,8 +64,8 @@ export async function copyImage(
       sources.find(({ host }) => host === target) ??
       sources.find(({ host }) => architecture(host) === architecture(target))
     if (source === undefined || isSame(await inspect(target.shoal, `${repository}:${tag}`), source.image)) return
-    parts.report(`  copying the image ${repository}:${tag} to Shoal on ${target.hostname}`)
-    const copy = async (): Promise<string> => load(source, target, parts)
+    deps.report(`  copying the image ${repository}:${tag} to Shoal on ${target.hostname}`)
+    const copy = async (): Promise<string> => load(source, target, deps)
     const id = await (source.host === target ? copy() : relay.run(copy))
     await target.shoal.post(`/images/${id}/tag`, undefined, { repo: repository, tag })
   })
@@ -84,23 +84,23 @@ function isSame(one: ImageInspect | undefined, other: ImageInspect): boolean {
 }
 
 /** @returns the reason of a failure; nothing on success */
-async function pull(host: AdoptHost, name: string, parts: AdoptParts): Promise<readonly string[]> {
+async function pull(host: AdoptHost, name: string, deps: AdoptDeps): Promise<readonly string[]> {
   if ((await inspect(host.shoal, name)) !== undefined) return []
-  parts.report(`  pulling ${name} on ${host.hostname}`)
+  deps.report(`  pulling ${name} on ${host.hostname}`)
   try {
     const { repository, tag = 'latest', digest } = parseReference(name)
-    const request = { query: { fromImage: repository, tag: digest ?? tag }, signal: parts.signal }
-    const headers = await parts.registryHeaders(name)
+    const request = { query: { fromImage: repository, tag: digest ?? tag }, signal: deps.signal }
+    const headers = await deps.registryHeaders(name)
     await readProgress(await host.shoal.stream('POST', '/images/create', { ...request, headers }))
     return []
   } catch (error) {
-    parts.signal.throwIfAborted()
+    deps.signal.throwIfAborted()
     return [`${host.hostname} cannot pull ${name} (${messageOf(error)})`]
   }
 }
 
 /** Copies an image within one host if that has the docker CLI, else through this machine. Returns its id in Shoal. */
-async function load({ host, image }: Source, target: AdoptHost, { signal }: AdoptParts): Promise<string> {
+async function load({ host, image }: Source, target: AdoptHost, { signal }: AdoptDeps): Promise<string> {
   const id = image.Id ?? ''
   const script = withArguments(COPY_IMAGE, id, host.sockets.docker, host.sockets.shoal)
   let output = host === target ? await host.run(script) : ''

@@ -2,7 +2,7 @@
 import type { Network } from '../../../api/engine/engine-json.ts'
 import type { Config, Node } from '../../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import type { AdoptParts, Clusters } from '../adopt-host.ts'
+import type { AdoptDeps, Clusters } from '../adopt-host.ts'
 import { hostnameOf } from '../plan/placement.ts'
 import { waitFor } from '../requests.ts'
 
@@ -20,8 +20,8 @@ export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> 
 }
 
 /** Waits until all nodes are ready in Shoal, and gives them the labels and availability that they have in Docker. */
-export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], parts: AdoptParts): Promise<void> {
-  await waitFor(parts, parts.timeoutMs, async () => {
+export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], deps: AdoptDeps): Promise<void> {
+  await waitFor(deps, deps.timeoutMs, async () => {
     const shoalNodes = await shoal.get('/nodes')
     const pending: string[] = []
     for (const node of nodes) {

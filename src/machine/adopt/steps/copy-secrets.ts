@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import type { Secret } from '../../../api/engine/swarm-json.ts'
-import type { AdoptHost, AdoptParts, Clusters } from '../adopt-host.ts'
+import type { AdoptHost, AdoptDeps, Clusters } from '../adopt-host.ts'
 import { SOURCE_LABEL } from '../plan/obstacles.ts'
 import { hostnameOf } from '../plan/placement.ts'
 import { ifFound, refusal, waitFor } from '../requests.ts'
@@ -32,7 +32,7 @@ export async function copySecrets(
   clusters: Clusters,
   survey: Survey,
   { secrets, sources }: { readonly secrets: readonly Secret[]; readonly sources: SecretSources },
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   await ifFound(clusters.docker.delete(`/services/${SECRET_READER}`))
   const missing = secrets.filter(({ Spec }) => survey.shoal?.secrets.every(each => each.Spec?.Name !== Spec?.Name))
@@ -49,9 +49,9 @@ export async function copySecrets(
   const node = survey.docker.nodes.find(({ Spec }) => Spec?.Availability === 'active')
   const host = clusters.hosts.find(({ hostname }) => hostname === hostnameOf(node))
   if (host === undefined) throw refusal('no node is active, so no task can read secrets: use --secret NAME=FILE')
-  parts.report(`Reading ${toRead.length} secret(s) with a task on ${host.hostname}`)
+  deps.report(`Reading ${toRead.length} secret(s) with a task on ${host.hostname}`)
   try {
-    const pid = await startReader(clusters, host, toRead, parts)
+    const pid = await startReader(clusters, host, toRead, deps)
     for (const [at, secret] of toRead.entries())
       await create(secret, (await host.run(`base64 -w0 /proc/${pid}/root/secrets/${at}`)).trim())
   } finally {
@@ -70,7 +70,7 @@ async function startReader(
   { docker }: Clusters,
   host: AdoptHost,
   secrets: readonly Secret[],
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<number> {
   const imported = await host.docker.stream('POST', '/images/create', {
     query: { fromSrc: '-', repo: SECRET_READER },
@@ -101,7 +101,7 @@ async function startReader(
     },
   })
   let pid = 0
-  await waitFor(parts, parts.timeoutMs, async () => {
+  await waitFor(deps, deps.timeoutMs, async () => {
     const [task] = await docker.get('/tasks', { filters: JSON.stringify({ service: [ID] }) })
     const { State, Err = '', ContainerStatus } = task?.Status ?? {}
     if (State === 'failed' || State === 'rejected')

@@ -3,7 +3,7 @@ import type { ContainerSummary, Volume } from '../../../api/engine/engine-json.t
 import { ADOPTED_ROOT_FILE } from '../../../base/docker-root.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import type { AdoptHost, AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
+import type { AdoptHost, AdoptDeps, Clusters, EngineName } from '../adopt-host.ts'
 import { anonymousVolumes, containerName, SERVICE_ID_LABEL, type PlannedService } from '../plan/service-needs.ts'
 import { ifFound, inParallel, refusal, waitFor } from '../requests.ts'
 import { hasOwnData, readStickyVolumes } from '../survey.ts'
@@ -31,10 +31,10 @@ export async function recordDockerRoots(hosts: readonly AdoptHost[]): Promise<vo
 export async function copyVolumesToShoal(
   hosts: readonly AdoptHost[],
   names: readonly string[],
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   await forEachCopy(hosts, names, 'docker', async (host, name, from, to) => {
-    parts.report(`  copying the volume ${name} on ${host.hostname}`)
+    deps.report(`  copying the volume ${name} on ${host.hostname}`)
     await host.run(withArguments(COPY_VOLUME, from, to, `${from}/..`, ''))
   })
 }
@@ -44,13 +44,13 @@ export async function chooseVolumes(
   { shoal, hosts }: Clusters,
   names: readonly string[],
   node: string,
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   const host = hosts.find(({ hostname }) => hostname === node)
   for (const name of names) {
     if (host === undefined || (await ifFound(host.shoal.get(pathOf(name)))) === undefined) continue
     // The request is refused until the node has reported its new volume.
-    await waitFor(parts, parts.timeoutMs, async () =>
+    await waitFor(deps, deps.timeoutMs, async () =>
       shoal.post(`/shoal${pathOf(name)}/use`, { Node: node }).then(
         () => [],
         (error: unknown) => [messageOf(error)],
@@ -64,7 +64,7 @@ export async function copyVolumesToDocker(
   { hosts, shoal }: Clusters,
   names: readonly string[],
   moveId: string,
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   const sticky = await readStickyVolumes(shoal)
   await forEachCopy(hosts, names, 'shoal', async (host, name, from, to) => {
@@ -72,13 +72,13 @@ export async function copyVolumesToDocker(
     const homes = sticky.filter(({ Name }) => Name === name).map(({ Node }) => Node)
     const hasMoved = homes.length > 0 && !homes.includes(host.hostname)
     if (hasMoved && (await host.run(withArguments('ls -A "$1" | head -n 1', from))) === '')
-      return parts.report(
+      return deps.report(
         `  the volume ${name} has moved to ${homes.join(', ')}; ${host.hostname} keeps Docker's outdated copy`,
       )
     const kept = `${to}.before-${moveId}`
     const output = await host.run(withArguments(COPY_VOLUME, from, to, to.replace(/\/[^/]*$/, ''), kept))
     const note = output.includes('kept') ? `; its data from before the move is kept in ${kept}` : ''
-    parts.report(`  moved the volume ${name} back on ${host.hostname}${note}`)
+    deps.report(`  moved the volume ${name} back on ${host.hostname}${note}`)
   })
 }
 

@@ -1,7 +1,7 @@
 /** Stops and starts the services of a move in either cluster, and waits for the effect. */
 import type { ServiceSpec, Task, TaskState } from '../../../api/engine/swarm-json.ts'
 import { type ApiClient, isOutOfSequence } from '../../../client/api-client.ts'
-import type { AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
+import type { AdoptDeps, Clusters, EngineName } from '../adopt-host.ts'
 import type { MoveRecord } from '../move-record.ts'
 import { ENDED, pins, runningTasks } from '../plan/placement.ts'
 import type { PlannedService } from '../plan/service-needs.ts'
@@ -40,11 +40,11 @@ export async function waitUntilStopped(
   clusters: Clusters,
   engine: EngineName,
   services: readonly PlannedService[],
-  parts: AdoptParts,
+  deps: AdoptDeps,
 ): Promise<void> {
   const names = services.map(({ name }) => name)
   const graceNs = Math.max(0, ...services.map(({ spec }) => spec.TaskTemplate?.ContainerSpec?.StopGracePeriod ?? 0))
-  await waitFor(parts, parts.timeoutMs + graceNs / 1e6, async () => {
+  await waitFor(deps, deps.timeoutMs + graceNs / 1e6, async () => {
     // A removed service's tasks cannot be found by name, so take all tasks that belong to no other service.
     const others = (await clusters[engine].get('/services'))
       .filter(({ Spec }) => !names.includes(Spec?.Name ?? ''))
@@ -67,26 +67,26 @@ export async function waitUntilStopped(
  * Waits until the ports of the routing mesh have no listener. Another program may have one of them on some host, which
  * both engines tolerate, so a timeout is no error.
  */
-export async function waitForPorts({ hosts }: Clusters, record: MoveRecord, parts: AdoptParts): Promise<void> {
+export async function waitForPorts({ hosts }: Clusters, record: MoveRecord, deps: AdoptDeps): Promise<void> {
   const checks = record.services
     .flatMap(({ ports }) => ports)
     .filter(({ PublishMode, PublishedPort = 0 }) => PublishMode !== 'host' && PublishedPort !== 0)
     .map(({ Protocol, PublishedPort }) => `ss -Hln${Protocol === 'udp' ? 'u' : 't'} sport = :${Number(PublishedPort)}`)
   if (checks.length === 0) return
   await inParallel(hosts, async host =>
-    pollPending(parts, PORT_RELEASE_MS, async () =>
+    pollPending(deps, PORT_RELEASE_MS, async () =>
       (await host.run(`{ ${checks.join('; ')}; } 2>/dev/null || true`)).split('\n').filter(line => line !== ''),
     ),
   )
 }
 
 /** Waits until each service has as many stable tasks as it had before the move. A health check delays `running`. */
-export async function waitUntilRunning(api: ApiClient, record: MoveRecord, parts: AdoptParts): Promise<void> {
+export async function waitUntilRunning(api: ApiClient, record: MoveRecord, deps: AdoptDeps): Promise<void> {
   const firstSeenMs = new Map<string | undefined, number>()
-  await waitFor(parts, parts.timeoutMs + STABLE_MS, async () => {
+  await waitFor(deps, deps.timeoutMs + STABLE_MS, async () => {
     const services = await api.get('/services')
     const tasks = await api.get('/tasks')
-    const nowMs = parts.clock.monotonicMs()
+    const nowMs = deps.clock.monotonicMs()
     return record.services.flatMap(({ name, running, replicas = running }) => {
       const id = services.find(({ Spec }) => Spec?.Name === name)?.ID
       const own = runningTasks(tasks, id)

@@ -3,7 +3,7 @@ import { readVariable } from '../cloud/environment.ts'
 import { unlessExists, unlessMissing } from '../cloud/provider-errors.ts'
 import { CLUSTER_PORTS, PUBLIC_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
-import type { DriverParts, MachineDriver } from '../driver.ts'
+import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { Ec2Api, filters, type Parameters } from './ec2-api.ts'
 import { findNetwork } from './network.ts'
@@ -21,9 +21,9 @@ const STATES: Readonly<Record<string, CloudMachine['state']>> = {
 }
 type AwsCall = Call<keyof typeof DEFAULTS>
 
-export function openAws(parts: DriverParts): MachineDriver {
-  const region = readVariable(parts.environment, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? DEFAULTS.region
-  return new CloudDriver({ name: 'aws', defaults: { ...DEFAULTS, region }, connect: call => new Aws(call) }, parts)
+export function openAws(deps: DriverDeps): MachineDriver {
+  const region = readVariable(deps.environment, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? DEFAULTS.region
+  return new CloudDriver({ name: 'aws', defaults: { ...DEFAULTS, region }, connect: call => new Aws(call) }, deps)
 }
 
 class Aws implements Provider {

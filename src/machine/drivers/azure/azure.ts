@@ -3,7 +3,7 @@ import { badCredentials, readVariable } from '../cloud/environment.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
 import { TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
-import type { DriverParts, MachineDriver } from '../driver.ts'
+import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { DEFAULT_IMAGE, imageReferenceOf } from './image.ts'
 import { offerOf } from './offer.ts'
 import * as bodies from './resource-bodies.ts'
@@ -44,9 +44,9 @@ type VirtualMachine = Resource<{
 type Interface = Resource<{ ipConfigurations: readonly { properties: { privateIPAddress?: string } }[] }>
 type AzureCall = Call<keyof typeof DEFAULTS>
 
-export function openAzure(parts: DriverParts): MachineDriver {
-  const defaults = { ...DEFAULTS, subscription: readVariable(parts.environment, 'AZURE_SUBSCRIPTION_ID') ?? '' }
-  return new CloudDriver({ name: 'azure', defaults, connect: call => new Azure(call) }, parts)
+export function openAzure(deps: DriverDeps): MachineDriver {
+  const defaults = { ...DEFAULTS, subscription: readVariable(deps.environment, 'AZURE_SUBSCRIPTION_ID') ?? '' }
+  return new CloudDriver({ name: 'azure', defaults, connect: call => new Azure(call) }, deps)
 }
 
 class Azure implements Provider {

@@ -4,7 +4,7 @@ import { Mutex } from '../../../base/async/mutex.ts'
 import { badOption, checkName, checkOrder, resolveOptions, type Settings } from '../driver-options.ts'
 import type {
   DriverOptions,
-  DriverParts,
+  DriverDeps,
   MachineAction,
   MachineDriver,
   MachineOrder,
@@ -38,7 +38,7 @@ export interface Cloud<Name extends string> {
 /** The steps that all clouds have in common. */
 export class CloudDriver<Name extends string> implements MachineDriver {
   readonly #cloud: Cloud<Name>
-  readonly #parts: DriverParts
+  readonly #deps: DriverDeps
   /** Serializes launches, because each may create the shared resources, and a failed one may delete them. */
   readonly #launches = new Mutex()
   /** What `check` found for orders that are yet to be launched. */
@@ -46,9 +46,9 @@ export class CloudDriver<Name extends string> implements MachineDriver {
   /** Maps a refused offer to the machine that was refused, so that the other machines with that offer fail fast. */
   readonly #refused = new WeakMap<Offer, string>()
 
-  constructor(cloud: Cloud<Name>, parts: DriverParts) {
+  constructor(cloud: Cloud<Name>, deps: DriverDeps) {
     this.#cloud = cloud
-    this.#parts = parts
+    this.#deps = deps
   }
 
   async check(orders: readonly MachineOrder[], signal: AbortSignal): Promise<readonly Quote[]> {
@@ -155,7 +155,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
     } catch (error) {
       if (!NOT_CREATED_CODES.some(code => hasCode(error, code))) throw await this.#withLeftOver(error, order, signal)
       this.#refused.set(offer, name)
-      this.#parts.report?.(name, 'create', `${provider.title} refused it; deleting what was created for it`)
+      this.#deps.report?.(name, 'create', `${provider.title} refused it; deleting what was created for it`)
       const isRemoved = await provider.remove(name).then(
         () => true,
         () => false,
@@ -185,7 +185,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
       if (!OPTION_VALUE.test(value)) throw badOption(`the option ${name} is "${value}": use letters, digits and _.:/-`)
     if (!['check', 'ignore'].includes(settings.availability))
       throw badOption(`the option availability is "${settings.availability}": use check or ignore`)
-    return { ...this.#parts, settings, signal }
+    return { ...this.#deps, settings, signal }
   }
 }
 

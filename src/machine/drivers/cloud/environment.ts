@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
-import type { DriverParts } from '../driver.ts'
+import type { DriverDeps } from '../driver.ts'
 
-type Environment = DriverParts['environment']
+type Environment = DriverDeps['environment']
 
 const LOOPBACK = /^(127(\.\d+){3}|\[::1\]|localhost)$/
 

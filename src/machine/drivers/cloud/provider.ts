@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Clock } from '../../../base/clock.ts'
 import { sha256Hex } from '../../../system/sha256.ts'
 import type { Settings } from '../driver-options.ts'
-import type { Architecture, DriverParts, MachineAction, ProvidedMachine, TaggedResource } from '../driver.ts'
+import type { Architecture, DriverDeps, MachineAction, ProvidedMachine, TaggedResource } from '../driver.ts'
 
 /** The tag or label on everything that a driver creates. Its value is the machine's name. */
 export const TAG = 'shoal-machine'
@@ -35,7 +35,7 @@ export interface CloudResource extends TaggedResource {
 }
 
 /** The context of one driver operation: its dependencies, resolved options and abort signal. */
-export interface Call<Name extends string> extends DriverParts {
+export interface Call<Name extends string> extends DriverDeps {
   readonly settings: Settings<Name>
   readonly signal: AbortSignal
 }

@@ -3,7 +3,7 @@ import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
 import { CLUSTER_PORTS, fingerprintOf, PUBLIC_PORTS, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
-import type { DriverParts, MachineDriver } from '../driver.ts'
+import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { connectDigitalOcean, list, TITLE } from './ocean-api.ts'
 import { offerOf } from './offer.ts'
@@ -30,8 +30,8 @@ interface Droplet extends Resource {
 }
 type OceanCall = Call<keyof typeof DEFAULTS>
 
-export function openDigitalOcean(parts: DriverParts): MachineDriver {
-  return new CloudDriver({ name: 'digitalocean', defaults: DEFAULTS, connect: call => new DigitalOcean(call) }, parts)
+export function openDigitalOcean(deps: DriverDeps): MachineDriver {
+  return new CloudDriver({ name: 'digitalocean', defaults: DEFAULTS, connect: call => new DigitalOcean(call) }, deps)
 }
 
 class DigitalOcean implements Provider {

@@ -6,7 +6,7 @@ import { oauthBearer } from '../cloud/oauth.ts'
 import { ProviderApi } from '../cloud/provider-api.ts'
 import { reasonOf, type Refusal } from '../cloud/provider-errors.ts'
 import type { Call } from '../cloud/provider.ts'
-import type { DriverParts } from '../driver.ts'
+import type { DriverDeps } from '../driver.ts'
 
 export const TITLE = 'Google Cloud'
 const VARIABLE = 'GOOGLE_APPLICATION_CREDENTIALS'
@@ -29,7 +29,7 @@ interface ServiceAccount {
 
 /** Reads the credentials: the service account key if there is one, else the access token. */
 export function readAccount(
-  environment: DriverParts['environment'],
+  environment: DriverDeps['environment'],
 ): ServiceAccount | { readonly token: string; readonly project: '' } {
   const account = readKey(readVariable(environment, VARIABLE) ?? '')
   if (account !== undefined) return account

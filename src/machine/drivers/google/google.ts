@@ -4,7 +4,7 @@ import type { ApiRequest, ProviderApi } from '../cloud/provider-api.ts'
 import { unlessExists, unlessMissing, type Refusal } from '../cloud/provider-errors.ts'
 import { CLUSTER_PORTS, PUBLIC_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
-import type { DriverParts, MachineDriver } from '../driver.ts'
+import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { connectCompute, list, readAccount, refusalOf, TITLE } from './compute-api.ts'
 import { imagePath, offerOf } from './offer.ts'
@@ -47,11 +47,11 @@ interface Operation {
 }
 type GoogleCall = Call<keyof typeof DEFAULTS>
 
-export function openGoogle(parts: DriverParts): MachineDriver {
-  const { environment } = parts
+export function openGoogle(deps: DriverDeps): MachineDriver {
+  const { environment } = deps
   const project = readVariable(environment, 'GOOGLE_CLOUD_PROJECT') ?? readAccount(environment).project
   const defaults = { ...DEFAULTS, project }
-  return new CloudDriver({ name: 'google', defaults, connect: call => new Google(call) }, parts)
+  return new CloudDriver({ name: 'google', defaults, connect: call => new Google(call) }, deps)
 }
 
 class Google implements Provider {

@@ -3,7 +3,7 @@ import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
 import { fingerprintOf, PRIVATE_SUBNET, PUBLIC_PORTS, TAG } from '../cloud/provider.ts'
 import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
-import type { DriverParts, MachineDriver } from '../driver.ts'
+import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { connectHetzner, list, refusalOf, TITLE } from './hetzner-api.ts'
 import { networkZoneOf, offerOf } from './offer.ts'
@@ -43,8 +43,8 @@ interface ActionResponse {
 }
 type HetznerCall = Call<keyof typeof DEFAULTS>
 
-export function openHetzner(parts: DriverParts): MachineDriver {
-  return new CloudDriver({ name: 'hetzner', defaults: DEFAULTS, connect: call => new Hetzner(call) }, parts)
+export function openHetzner(deps: DriverDeps): MachineDriver {
+  return new CloudDriver({ name: 'hetzner', defaults: DEFAULTS, connect: call => new Hetzner(call) }, deps)
 }
 
 class Hetzner implements Provider {

@@ -7,7 +7,7 @@ import { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
 import { badOption, checkName, checkOrder, resolveOptions, unknownChoice, wholeNumber } from '../driver-options.ts'
 import type {
   DriverOptions,
-  DriverParts,
+  DriverDeps,
   MachineAction,
   MachineDriver,
   MachineOrder,
@@ -33,10 +33,10 @@ const DEFAULTS = {
   mirror: '',
 }
 
-export function openLocal(parts: DriverParts): MachineDriver {
+export function openLocal(deps: DriverDeps): MachineDriver {
   if (process.platform !== 'linux' || process.arch !== 'x64')
     throw unusableHost('the driver local needs Linux on x86-64: use another driver, or existing hosts')
-  return new LocalDriver(parts)
+  return new LocalDriver(deps)
 }
 
 function readSettings(given: DriverOptions) {
@@ -59,15 +59,15 @@ function readSettings(given: DriverOptions) {
 
 /** Virtual machines on this computer, by qemu. */
 class LocalDriver implements MachineDriver {
-  readonly #parts: DriverParts
+  readonly #deps: DriverDeps
   readonly #programs: Programs
   readonly #store: MachineStore
   readonly #byName = new KeyedMutex()
 
-  constructor(parts: DriverParts) {
-    this.#parts = parts
-    this.#programs = new Programs(parts.environment)
-    this.#store = new MachineStore(resolve(parts.environment.SHOAL_LOCAL_ROOT || ROOT))
+  constructor(deps: DriverDeps) {
+    this.#deps = deps
+    this.#programs = new Programs(deps.environment)
+    this.#store = new MachineStore(resolve(deps.environment.SHOAL_LOCAL_ROOT || ROOT))
   }
 
   async check(orders: readonly MachineOrder[], signal: AbortSignal): Promise<readonly Quote[]> {
@@ -170,7 +170,7 @@ class LocalDriver implements MachineDriver {
       await startQemu(this.#programs, { ...readSettings(options), folder, address }, signal)
     await connectTap(this.#programs, address, signal)
     const log = join(folder, 'console.log')
-    await waitFor(`SSH on ${name} (${log})`, { ...this.#parts, signal }, async () => {
+    await waitFor(`SSH on ${name} (${log})`, { ...this.#deps, signal }, async () => {
       if ((await qemuPid(folder)) === undefined) throw localFailure(`${name} ended while it booted: see ${log}`)
       return answersSsh(address)
     })
@@ -178,7 +178,7 @@ class LocalDriver implements MachineDriver {
 
   async #stop(name: string, action: 'stop' | 'kill', signal: AbortSignal): Promise<void> {
     const folder = this.#store.folderOf(name)
-    await waitFor(`${name} to stop`, { ...this.#parts, signal }, async () => {
+    await waitFor(`${name} to stop`, { ...this.#deps, signal }, async () => {
       const pid = await qemuPid(folder)
       if (pid === undefined) return true
       // Press the power button on every poll, because a machine that is still booting ignores it.

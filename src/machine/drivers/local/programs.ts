@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { abortable } from '../../../base/async/abort.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { runProgram } from '../../../system/run-program.ts'
-import type { DriverParts } from '../driver.ts'
+import type { DriverDeps } from '../driver.ts'
 
 const ERROR_SHOWN = 1000
 const PACKAGES = {
@@ -20,7 +20,7 @@ export type Program = keyof typeof PACKAGES
 export class Programs {
   readonly #environment: Record<string, string | undefined> & { readonly PATH: string }
 
-  constructor(environment: DriverParts['environment']) {
+  constructor(environment: DriverDeps['environment']) {
     this.#environment = { ...environment, PATH: environment.PATH ?? '/usr/sbin:/usr/bin:/sbin:/bin' }
   }
 

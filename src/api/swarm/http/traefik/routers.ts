@@ -46,7 +46,7 @@ const UNREAD: UnreadOptions = {
   },
 }
 
-export interface RouterParts {
+export interface RouterDeps {
   readonly services: TraefikServices
   readonly middlewares: TraefikMiddlewares
   /** False if `shoal.http.tls` turns ACME certificates off. */
@@ -54,7 +54,7 @@ export interface RouterParts {
 }
 
 /** @throws ShoalError `invalid-spec` for a router that the ingress cannot implement */
-export function readTraefikRouter(name: string, options: TraefikOptions, parts: RouterParts): readonly Front[] {
+export function readTraefikRouter(name: string, options: TraefikOptions, deps: RouterDeps): readonly Front[] {
   const rule = options.label('rule')
   if (rule === undefined)
     throw badLabelText(options.first, `the rule is missing; add traefik.http.routers.${shown(name)}.rule=Host(\`…\`)`)
@@ -63,8 +63,8 @@ export function readTraefikRouter(name: string, options: TraefikOptions, parts: 
     return { host, path, exact }
   })
   const { report } = options
-  const service = parts.services.find(options.label('service'), rule)
-  const combined = parts.middlewares.combine([options.label('middlewares'), service.middlewares])
+  const service = deps.services.find(options.label('service'), rule)
+  const combined = deps.middlewares.combine([options.label('middlewares'), service.middlewares])
   const isSecuredByRegex = classifyRedirects(combined.redirects, new Set(matches.map(({ host }) => host)), report)
   const ports = portsOf(options, isSecuredByRegex || combined.steps.some(({ kind }) => kind === 'redirectScheme'))
   const isPlain = ports.every(serves => serves === 'plain')
@@ -79,7 +79,7 @@ export function readTraefikRouter(name: string, options: TraefikOptions, parts: 
     const steps = stepsFor(serves, all)
     const sticky = serves === 'redirect' ? undefined : service.sticky
     return matches.map(({ host, path, exact }): Front => {
-      if (serves === 'secure' && parts.ordersCertificates) checkCertifiable(rule, host, report)
+      if (serves === 'secure' && deps.ordersCertificates) checkCertifiable(rule, host, report)
       const middlewares = {
         ...(steps.length === 0 ? {} : { steps }),
         ...(sticky === undefined ? {} : { sticky: stickyCookie(sticky, path) }),

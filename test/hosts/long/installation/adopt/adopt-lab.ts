@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { SwarmInfo } from '../../../../../src/api/engine/engine-json.ts'
 import type { Swarm } from '../../../../../src/api/engine/swarm-json.ts'
 import { ApiClient } from '../../../../../src/client/api-client.ts'
-import type { AdoptHost, AdoptParts, EngineName } from '../../../../../src/machine/adopt/adopt-host.ts'
+import type { AdoptHost, AdoptDeps, EngineName } from '../../../../../src/machine/adopt/adopt-host.ts'
 import type { AdoptOptions } from '../../../../../src/machine/adopt/adopt-swarm.ts'
 import { swarmOf } from '../../../../../src/machine/adopt/connect.ts'
 import type { ClusterPlan } from '../../../../../src/machine/adopt/plan/plan-cluster.ts'
@@ -79,10 +79,7 @@ export class AdoptLab implements AsyncDisposable {
   }
 
   /** @param options.killAt aborts the run when it reports such a line */
-  parts({
-    timeoutMs = TIMEOUT_MS,
-    killAt,
-  }: { readonly timeoutMs?: number; readonly killAt?: RegExp } = {}): AdoptParts {
+  parts({ timeoutMs = TIMEOUT_MS, killAt }: { readonly timeoutMs?: number; readonly killAt?: RegExp } = {}): AdoptDeps {
     const abort = new AbortController()
     this.lines.length = 0
     const report = (line: string): void => {
