@@ -26,7 +26,7 @@ import { ScheduleReconciler } from './schedule/schedule-reconciler.ts'
 import { Rebalancer } from './scheduler/rebalancer.ts'
 import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
-import type { ProblemMonitor } from './troubles/problem-monitor.ts'
+import type { ProblemMonitor } from './troubles/trouble-monitor.ts'
 
 /** Dependencies of the leader's loops and services. */
 export interface LeaderComponents extends FeatureParts {

@@ -47,7 +47,7 @@ import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
 import { StackService } from './stack/stack-service.ts'
 import { ReplicatedStore } from './store/replicated-store.ts'
-import { ProblemCache } from './troubles/problem-cache.ts'
+import { ProblemCache } from './troubles/trouble-cache.ts'
 import { watchUnlockKey } from './watch-unlock-key.ts'
 
 /** Interval between checks for a changed list of managers. */

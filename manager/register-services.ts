@@ -20,7 +20,7 @@ import type {
   UseNodeKeysRequest,
 } from '../src/api/generated/control.ts'
 import type { SummonRequest, SummonResponse } from '../src/api/generated/relay.ts'
-import { createTurnQueue } from '../src/base/async/turn-queue.ts'
+import { createTurnQueue } from '../src/base/async/event-loop-turns.ts'
 import { cancellationOf, unaryHandler, type RpcContext, type RpcHandler, type RpcServer } from '../src/base/rpc.ts'
 import type { CertificateService } from './certificate-service.ts'
 import type { ControlService } from './control/control-service.ts'

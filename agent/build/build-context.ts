@@ -1,6 +1,6 @@
 import { chmod, rm } from 'node:fs/promises'
 import ignore from '@balena/dockerignore'
-import { decodeCommented } from '../../src/base/text/decode-commented.ts'
+import { decodeCommented } from '../../src/base/text/decode-text.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ContextFolder } from '../../src/api/engine/build-request.ts'
 import type { Kernel } from '../kernel/kernel.ts'

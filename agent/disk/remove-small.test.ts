@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { removeSmall } from './remove-small.ts'
+import { removeSmall } from './remove-tree.ts'
 
 test('removeSmall removes a small tree but nothing behind its links, and leaves a large one whole', t => {
   const root = mkdtempSync('/tmp/shoal-')

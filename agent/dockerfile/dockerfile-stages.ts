@@ -1,6 +1,6 @@
+import { csvFields } from '../../src/base/text/csv-fields.ts'
 import { dockerfileError } from './dockerfile-error.ts'
 import type { Instruction } from './instruction.ts'
-import { mountValues } from './mount-values.ts'
 import type { ParsedDockerfile } from './parse-dockerfile.ts'
 import { readInstruction, type ReadNode } from './read-instruction.ts'
 
@@ -46,4 +46,14 @@ export function sourcesOf(instruction: Instruction): readonly string[] {
   if (instruction.kind === 'copy' && instruction.from !== undefined) return [instruction.from]
   if (instruction.kind !== 'run') return []
   return instruction.mounts.flatMap(mount => mountValues(mount).get('from') || [])
+}
+
+/** The fields of a RUN --mount as written, with keys in lower case; a key alone is "true". The builder checks them. */
+export function mountValues(option: string): ReadonlyMap<string, string> {
+  return new Map(
+    (csvFields(option) ?? []).map(field => {
+      const at = field.indexOf('=')
+      return at < 0 ? [field.toLowerCase(), 'true'] : [field.slice(0, at).toLowerCase(), field.slice(at + 1)]
+    }),
+  )
 }

@@ -1,7 +1,6 @@
 import { unknownTarget } from './dockerfile-error.ts'
-import { sourcesOf, type ReadStage } from './dockerfile-stages.ts'
+import { mountValues, sourcesOf, type ReadStage } from './dockerfile-stages.ts'
 import { nodeOf } from './parse-dockerfile.ts'
-import { mountValues } from './mount-values.ts'
 
 /** Positions of stages by their names. Of two with one name, the later one counts. */
 function byName(stages: readonly ReadStage[]): ReadonlyMap<string | undefined, number> {

@@ -1,5 +1,7 @@
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { ShoalError } from '../../src/base/errors.ts'
+import { readJson } from '../disk/durable-file.ts'
 import { NoneNetworks } from '../network/none-networks.ts'
 import { createConnectableContainers, fixedAddressesOf } from './container/connectable-containers.ts'
 import { ContainerFiles } from './container/container-files.ts'
@@ -7,7 +9,7 @@ import { ContainerCreator } from './container/create/container-creator.ts'
 import { NO_DEFAULTS } from './container/create/container-defaults.ts'
 import { readHostFacts, type HostFacts } from './container/create/host-facts.ts'
 import { LocalContainers } from './container/local-containers.ts'
-import { imagesOf } from './container/record/container-record.ts'
+import { imagesOf, isUp, type ContainerRecord } from './container/record/container-record.ts'
 import { Container } from './container/record/container.ts'
 import { ContainerLogs } from './container/run/container-logs.ts'
 import { ContainerNamespaces } from './container/run/container-namespaces.ts'
@@ -17,14 +19,22 @@ import { ContainerRunner } from './container/run/container-runner.ts'
 import { HealthMonitor } from './container/run/health-monitor.ts'
 import { Lifecycle } from './container/run/lifecycle.ts'
 import { LocalExecs } from './container/run/local-execs.ts'
+import { taskLogOf } from './container/run/log-of-record.ts'
 import { MountSources } from './container/run/mount-sources.ts'
-import type { LocalEngineOptions, EngineNetworking } from './local-engine.ts'
-import { openKeptLogs } from './open-kept-logs.ts'
+import type { EngineNetworking, LocalEngineOptions } from './local-engine.ts'
+import { KeptLogs, type KeptLogSupport } from './log/kept/kept-logs.ts'
 import type { EngineStores } from './open-stores.ts'
 import { CDI_FOLDERS } from './runtime/cdi.ts'
 import { StepExecutor } from './step/step-executor.ts'
 import { StepLimits } from './step/step-limits.ts'
 import { StepNetworks } from './step/step-networks.ts'
+
+const NO_KEPT_LOGS: KeptLogSupport = {
+  settings: () => ({ ageMs: 0, size: { bytes: 0 } }),
+  compressor: async () => {
+    throw new ShoalError('internal', 'unexpected-value', 'this engine keeps no logs')
+  },
+}
 
 /** The parts that create, run and remove containers. */
 export type ContainerParts = Awaited<ReturnType<typeof wireContainers>>
@@ -236,5 +246,27 @@ function createCreator(options: LocalEngineOptions, deps: Deps, facts: () => Hos
     dataRoot,
     defaultLog: options.defaultLog ?? { driver: 'json-file', options: {} },
     defaults: options.containerDefaults ?? (() => NO_DEFAULTS),
+  })
+}
+
+async function openKeptLogs(
+  { dataRoot, clock, logger, keptLogs = NO_KEPT_LOGS }: LocalEngineOptions,
+  { table, tasks }: EngineStores,
+): Promise<KeptLogs> {
+  return KeptLogs.open({
+    ...keptLogs,
+    root: join(dataRoot, 'kept-logs'),
+    present: () =>
+      table.all().flatMap(({ id, record, state }) => {
+        const log = taskLogOf(record, table.directory(id))
+        return log === undefined ? [] : { ...log, isRunning: isUp(state) }
+      }),
+    logIn: async folder => {
+      const record = await readJson<ContainerRecord>(join(folder, 'container.json'))
+      return record === undefined ? undefined : taskLogOf(record, folder)
+    },
+    clock,
+    logger,
+    tasks,
   })
 }

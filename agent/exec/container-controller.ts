@@ -27,7 +27,7 @@ import type { NetworkProgrammer } from './network-programmer.ts'
 import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
 import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
-import type { VolumeGate } from './volume-gate.ts'
+import type { VolumeGate } from './feature-hooks.ts'
 import type { StartLimiter } from '../engine/start-limiter.ts'
 
 /** Drain time: open connections may finish, and DNS answers with the address expire. */

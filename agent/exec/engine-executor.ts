@@ -10,12 +10,11 @@ import type { ReadActivity } from '../engine/container/process-activity.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 import type { Dependency, DependencyRef, Executor } from './executor.ts'
-import type { IngressProxy } from './ingress-proxy.ts'
+import type { IngressProxy, VolumeGate } from './feature-hooks.ts'
 import { NetworkProgrammer } from './network-programmer.ts'
 import type { PlainAttachments } from './plain-attachments.ts'
 import type { TaskImages } from './pull-image.ts'
 import type { TaskFileStore } from './task-files.ts'
-import type { VolumeGate } from './volume-gate.ts'
 import { StartLimiter } from '../engine/start-limiter.ts'
 
 export interface EngineExecutorOptions {

@@ -7,7 +7,7 @@ import { WorkQueue } from '../../src/base/async/work-queue.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'
 import type { Networks } from '../network/networks.ts'
 import { wholeTable } from './executor.ts'
-import type { IngressProxy } from './ingress-proxy.ts'
+import type { IngressProxy } from './feature-hooks.ts'
 
 /** The part of the engine that programs overlay networks. */
 export type OverlayNetworks = Pick<Networks, 'applyOverlay' | 'removeOverlay' | 'overlayRevisions'>

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../src/base/errors.ts'
 import type { BoundSocket } from './dns-sockets.ts'
 import type { Echoes } from './icmp-echo.ts'
-import type { LegacyFilter } from './legacy-tables.ts'
+import type { LegacyFilter } from './host-firewalls.ts'
 import type { LinkInfo, LinkOperation, NeighbourInfo, RouteInfo } from './links.ts'
 import { FakeWireGuard } from './fake-wireguard.ts'
 import type { NetnsPath } from './netns.ts'

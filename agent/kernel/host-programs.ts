@@ -1,8 +1,7 @@
 /** Checks the programs installed on this host against the table of required programs. */
 import { hasCode } from '../../src/base/errors.ts'
-import { PROGRAMS, type ProgramName } from '../../src/base/host-needs.ts'
+import { PROGRAMS, versionIn, type ProgramName } from '../../src/base/host-needs.ts'
 import { installRemedy, tooOld } from '../../src/base/host-remedies.ts'
-import { versionIn } from '../../src/base/version-order.ts'
 import { hostFamily, hostSystem } from '../../src/system/host-family.ts'
 import type { KernelProcesses } from './kernel.ts'
 

@@ -7,7 +7,7 @@ import type { ContainerAttachments } from './container-attachments.ts'
 import type { ConnectableContainers, ContainerSandbox, NetworkedContainer } from './container-networks.ts'
 import { checkEndpoint } from './endpoint-checks.ts'
 import type { KnownNetworks } from './known-networks.ts'
-import type { EmitNetworkEvent } from './network-event.ts'
+import type { EmitNetworkEvent } from './networks.ts'
 import { modeNetwork, networkRefs, type AttachableEndpoints } from './overlay/attachable-endpoints.ts'
 import type { WantedNetworks } from './wanted-networks.ts'
 

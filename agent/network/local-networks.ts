@@ -21,7 +21,7 @@ import { refuseAddresses } from './endpoint-checks.ts'
 import type { ContainerAddresses } from './overlay/ended-tasks.ts'
 import type { IngressGateway } from './overlay/ingress-gateway.ts'
 import type { KnownNetwork, KnownNetworks } from './known-networks.ts'
-import type { EmitNetworkEvent } from './network-event.ts'
+import type { EmitNetworkEvent, Networks } from './networks.ts'
 import { matchesList, matchesPrune } from './network-filters.ts'
 import { networkJson, overlayJson, servicesJson } from './network-json.ts'
 import type { NetworkRegistry } from './network-registry.ts'
@@ -31,7 +31,6 @@ import type { OverlayAttachments } from './overlay/overlay-attachments.ts'
 import type { Overlays } from './overlay/overlays.ts'
 import { WantedNetworks } from './wanted-networks.ts'
 import type { Filters } from '../../src/api/engine/filters.ts'
-import type { Networks } from './networks.ts'
 
 export interface LocalNetworksParts {
   readonly registry: NetworkRegistry

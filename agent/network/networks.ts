@@ -1,4 +1,4 @@
-import type { EndpointSettings, Network, NetworkCreateRequest } from '../../src/api/engine/engine-json.ts'
+import type { EndpointSettings, EventMessage, Network, NetworkCreateRequest } from '../../src/api/engine/engine-json.ts'
 import type { Filters } from '../../src/api/engine/filters.ts'
 import type { NetworkExamination, NetworkExaminationRequest } from '../../src/api/engine/network-examination.ts'
 import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.ts'
@@ -36,4 +36,31 @@ export interface Networks {
   hostProblem?(): string | undefined
   /** Diagnoses connections between containers of this host and others. */
   examine?(request: NetworkExaminationRequest, signal: AbortSignal): Promise<NetworkExamination>
+}
+
+export interface NetworkEventSubject {
+  readonly id: string
+  readonly name: string
+  /** The network's driver. */
+  readonly type: string
+  /** Id of the container that was connected or disconnected. */
+  readonly container?: string
+}
+
+export type EmitNetworkEvent = (
+  action: 'create' | 'destroy' | 'connect' | 'disconnect',
+  subject: NetworkEventSubject,
+) => void
+
+/** An event of type "network", as in `GET /events`. */
+export function networkEvent(action: string, subject: NetworkEventSubject, nowMs: number): EventMessage {
+  const { id, name, type, container } = subject
+  return {
+    Type: 'network',
+    Action: action,
+    scope: 'local',
+    time: Math.floor(nowMs / 1000),
+    timeNano: nowMs * 1_000_000,
+    Actor: { ID: id, Attributes: { name, type, ...(container === undefined ? {} : { container }) } },
+  }
 }

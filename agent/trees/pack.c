@@ -3,7 +3,7 @@
  * one notes attributes in the layers of builds.
  *   START        the directory, or a file; no link below it is followed
  *   NAME         path of the first entry; empty: only what is in it
- *   SELECTION    all, layer or layer-without-mount-points (layer-selection.ts)
+ *   SELECTION    all, layer or layer-without-mount-points (pack-arguments.ts)
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…; empty: none
  *   DESTINATION  a path below START where SOURCE is mounted. IDS: 1 when its owners are those of the namespace; the
  *                first such argument group, with an empty DESTINATION, is about START itself. IDS g[UID:GID][/MODE]

@@ -5,7 +5,7 @@ import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Allocation } from './allocation.ts'
 import { hasIpv6, isAddressed, usesIngress } from './network-roles.ts'
 import { PortSpace } from './port-space.ts'
-import { hasWantedIps, wantedIps } from './wanted-ips.ts'
+import { hasWantedIps, wantedIps } from './shortages.ts'
 
 /**
  * Allocates the published ports of services and one virtual IP per network. A service that cannot get them all now

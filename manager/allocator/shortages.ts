@@ -1,12 +1,12 @@
-import { parseIpv4Block } from '../../src/base/ip-address.ts'
-import { networksOf } from '../../src/api/swarm/defaults.ts'
-import type { Network, Service } from '../../src/api/generated/objects.ts'
+import type { Network, Service, VirtualIp } from '../../src/api/generated/objects.ts'
 import type { PortConfig } from '../../src/api/generated/specs.ts'
+import { networksOf } from '../../src/api/swarm/defaults.ts'
+import { listOption, VIRTUAL_IPS } from '../../src/api/swarm/host/endpoint-options.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
-import type { Allocation } from './allocation.ts'
+import { parseIp, parseIpv4Block, withoutMask } from '../../src/base/ip-address.ts'
 import { POOL_DEFAULT, SUBNET_SIZE_DEFAULT } from './allocate-networks.ts'
+import type { Allocation } from './allocation.ts'
 import { isAddressed, usesIngress } from './network-roles.ts'
-import { hasWantedIps, wantedIps } from './wanted-ips.ts'
 
 /** Why a network has no free address, and how to fix it; shown by `docker service ps`. */
 export function fullNetwork(network: Network, family: 'ipv4' | 'ipv6' = 'ipv4'): string {
@@ -96,4 +96,15 @@ function portOwner(allocation: Allocation, service: Service, port: PortConfig): 
 
 function nameOf(network: Network): string {
   return network.spec?.annotations?.name ?? network.id
+}
+
+/** Virtual IPs that the service asks for on a network, at most one of each family. */
+export function wantedIps(service: Service, networkId: string): readonly string[] {
+  const network = networksOf(service.spec).find(({ target }) => target === networkId)
+  return listOption(network?.driverOptions ?? {}, VIRTUAL_IPS)
+}
+
+export function hasWantedIps(service: Service, { networkId, address, address6 = '' }: VirtualIp): boolean {
+  const held = [address, address6].map(each => parseIp(withoutMask(each))?.value)
+  return wantedIps(service, networkId).every(wanted => held.includes(parseIp(wanted)?.value))
 }

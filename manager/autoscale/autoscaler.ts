@@ -9,9 +9,8 @@ import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { ObjectStore, StoreView } from '../store/object-store.ts'
 import { tryAutoscaleLabels, type AutoscaleSettings } from './autoscale-labels.ts'
 import { decideReplicas, type Reading, type Wish } from './decide-replicas.ts'
-import { readQuery, readUsages } from './readings.ts'
+import { readQuery, readUsages, TaskUsages } from './readings.ts'
 import { NO_STATUS, withReplicas } from './scaled-service.ts'
-import { TaskUsages } from './task-usages.ts'
 
 /** Interval between checks for due services, with autoscaled services and without any. */
 const POLL_MS = 1_000

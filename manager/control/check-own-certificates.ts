@@ -1,4 +1,4 @@
-import { validityFault, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
+import { validityFault, type Validity } from '../../src/api/swarm/http/certificate-status.ts'
 import { dashboardOf, dashboardRoutes } from '../../src/api/swarm/http/dashboard-route.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'

@@ -1,7 +1,12 @@
 /** Limits what one service adds to HAProxy's load time, because any route change reloads all services' routes. */
-import { htpasswdLines, readHtpasswd, savedText } from '../../src/api/swarm/http/htpasswd.ts'
+import {
+  BCRYPT_COST_MAX,
+  htpasswdLines,
+  readHtpasswd,
+  relativeHashCost,
+  savedText,
+} from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
-import { BCRYPT_COST_MAX, relativeHashCost } from '../../src/api/swarm/http/password-hash.ts'
 import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'

@@ -3,7 +3,7 @@ import { MTU_OPTION } from '../../src/api/swarm/defaults.ts'
 import type { Network } from '../../src/api/generated/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { isAtMost, isTaskLive } from '../../src/api/swarm/task-state.ts'
-import { validateIsolation } from '../../src/api/swarm/labels/isolation.ts'
+import { validateIsolation } from '../../src/api/swarm/labels/network-labels.ts'
 import { invalidSpec, validateDnsName } from '../../src/api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import {

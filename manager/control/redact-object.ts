@@ -1,7 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Cluster, RootCa, Secret, StoreObject, Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec, TaskSpec } from '../../src/api/generated/specs.ts'
-import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
+import { withoutKeys } from '../../src/api/swarm/volume/volume-state.ts'
 import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { blobNameOf, isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes } from '../store/object-store.ts'

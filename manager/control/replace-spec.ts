@@ -1,5 +1,5 @@
 /** What a new spec does to a service's history (previous spec, last good spec) and to its unfinished update. */
-import { awaitsApproval, hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { awaitsApproval, hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { replicasOf, updateConfigOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'

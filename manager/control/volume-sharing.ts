@@ -5,9 +5,13 @@ import type { Service } from '../../src/api/generated/objects.ts'
 import type { Mount } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { BACKUP_LABEL } from '../../src/api/swarm/volume/backup-labels.ts'
+import {
+  BACKUP_LABEL,
+  COPY_LABELS,
+  SINGLE_WRITER_LABEL,
+  storedVolumeSettings,
+} from '../../src/api/swarm/volume/volume-labels.ts'
 import { isPerSlot, isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { COPY_LABELS, SINGLE_WRITER_LABEL, storedVolumeSettings } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { backupSecretName } from '../store/volume-records.ts'
 import { databaseProblems, PER_SERVICE, startsFirst, tasksAtOnce } from './database-sharing.ts'

@@ -23,7 +23,7 @@ import {
   type ControllerStep,
   type StepResult,
 } from './controller-steps.ts'
-import { secretValuesOf } from './volume-secrets.ts'
+import { secretValuesOf } from './node-assignments.ts'
 
 const CALLS_AT_ONCE_MAX = 32
 /** Why a step waits for the opposite call of the previous leader. */

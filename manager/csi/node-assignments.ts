@@ -4,10 +4,10 @@ import type {
   Publication,
   ReportVolumeRequest,
 } from '../../src/api/generated/cluster-volumes.ts'
+import type { ClusterVolume, Secret } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { clusterVolumeIdsOf } from '../store/cluster-volume-users.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { secretsOf, secretValuesOf } from './volume-secrets.ts'
 
 const ERROR_LENGTH_MAX = 600
 
@@ -72,4 +72,19 @@ function startableTasks(view: StoreView, nodeId: string, volumeId: string): read
 
 function isKnownToNode({ state }: Publication): boolean {
   return state === 'published' || state === 'pending-node-unpublish'
+}
+
+/** The newest versions of a volume's secrets, by the plugin's keys. */
+function secretsOf(view: StoreView, { spec }: ClusterVolume): readonly (readonly [key: string, Secret])[] {
+  return Object.entries(spec?.secrets ?? {}).flatMap(([key, name]) => {
+    const secret = view.findByName('secret', name)
+    return secret === undefined ? [] : [[key, secret] as const]
+  })
+}
+
+/** The volume's secrets as the key-value map that CSI requests take. */
+export function secretValuesOf(view: StoreView, volume: ClusterVolume): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    secretsOf(view, volume).map(([key, { spec }]) => [key, Buffer.from(spec?.data ?? []).toString('utf8')]),
+  )
 }

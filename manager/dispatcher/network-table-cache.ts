@@ -3,7 +3,7 @@ import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import type { Node, Service } from '../../src/api/generated/objects.ts'
-import { concernsTasks } from '../store/node-changes.ts'
+import { concernsTasks } from '../store/node-status.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import {
   isAddressedAs,

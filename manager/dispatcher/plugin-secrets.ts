@@ -1,23 +1,29 @@
 import type { Secret, Task } from '../../src/api/generated/objects.ts'
+import type { EndpointMode, EndpointSpec, PortProtocol, PublishMode } from '../../src/api/generated/specs.ts'
+import { originOf } from '../../src/api/swarm/one-off.ts'
 import { compareTaskStates, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { checkSecretSize } from '../../src/api/swarm/validate-blob-spec.ts'
 import { abortable } from '../../src/base/async/abort.ts'
 import { delayAfter } from '../../src/base/async/backoff.ts'
+import { Limiter } from '../../src/base/async/limiter.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
-import { Limiter } from '../../src/base/async/limiter.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import type { AskSecretPlugin, SecretAnswer } from '../../src/base/secret-plugin.ts'
-import { TaskGroup } from '../../src/base/async/task-group.ts'
+import type { AskSecretPlugin, SecretAnswer, SecretQuestion } from '../../src/base/secret-plugin.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
 import type { ObjectStore } from '../store/object-store.ts'
-import { pluginRequest } from './secret-question.ts'
 
 /** Concurrent requests to one plugin. */
 const CONCURRENCY_MAX = 8
 /** Delay before a failed request is repeated; it doubles with each failure, up to the maximum. */
 const RETRY_MS = 500
 const RETRY_MS_MAX = 16_000
+
+/** The wire format has swarmkit's enum numbers. */
+const MODES: Readonly<Record<EndpointMode, number>> = { vip: 0, dnsrr: 1 }
+const PROTOCOLS: Readonly<Record<PortProtocol, number>> = { tcp: 0, udp: 1, sctp: 2 }
+const PUBLISH_MODES: Readonly<Record<PublishMode, number>> = { ingress: 0, host: 1 }
 
 export interface PluginSecretsComponents {
   readonly store: ObjectStore
@@ -132,4 +138,36 @@ export class PluginSecrets implements AsyncDisposable {
 /** From `ready` on the container exists, with the secrets in its files. */
 function needsSecrets(task: Task): boolean {
   return isTaskDesired(task) && compareTaskStates(stateOf(task), 'ready') < 0
+}
+
+/** The request for a secret's value, as Docker sends it to secret plugins. */
+function pluginRequest(secret: Secret, task: Task): SecretQuestion {
+  const container = task.spec?.container
+  const endpoint = task.endpoint?.spec
+  return {
+    SecretName: blobNameOf(secret),
+    SecretLabels: secret.spec?.annotations?.labels ?? {},
+    ServiceHostname: container?.hostname ?? '',
+    ServiceID: originOf(task),
+    ServiceName: task.serviceAnnotations?.name ?? '',
+    ServiceLabels: task.serviceAnnotations?.labels ?? {},
+    TaskID: task.id,
+    TaskName: task.annotations?.name ?? '',
+    TaskImage: container?.image ?? '',
+    NodeID: task.nodeId,
+    ...(endpoint !== undefined && { ServiceEndpointSpec: endpointOf(endpoint) }),
+  }
+}
+
+function endpointOf({ mode, ports }: EndpointSpec): SecretQuestion['ServiceEndpointSpec'] {
+  return {
+    Mode: MODES[mode],
+    Ports: ports.map(port => ({
+      Name: port.name,
+      Protocol: PROTOCOLS[port.protocol],
+      TargetPort: port.targetPort,
+      PublishedPort: port.publishedPort,
+      PublishMode: PUBLISH_MODES[port.publishMode],
+    })),
+  }
 }

@@ -1,5 +1,6 @@
 import type { WeightedPeer } from '../../src/api/generated/dispatcher.ts'
 import type { SubscribeLogsRequest } from '../../src/api/generated/logs.ts'
+import type { Trouble, TroubleList } from '../../src/api/generated/troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -13,7 +14,6 @@ import type { ResourceKind } from '../store/resource-kind.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import type { ProblemHooks } from '../troubles/finding.ts'
 import type { Rpc } from './rpc.ts'
-import type { TroubleSource } from './trouble-source.ts'
 
 /** The dependencies that a manager provides to its features. */
 export interface FeatureParts {
@@ -74,4 +74,18 @@ export function checkKinds(features: readonly ManagerFeature[]): void {
   const duplicate = types.find((type, at) => types.indexOf(type) !== at)
   if (duplicate !== undefined)
     throw new ShoalError('internal', 'unexpected-value', `two stored kinds have the type ${duplicate}`)
+}
+
+/** The cluster's troubles, as one manager knows them. */
+export interface TroubleSource {
+  /** The cached list: at most a few seconds old on the leader, and the last one received on other managers. */
+  list(): TroubleList
+  /** Whether the leader finds this trouble, also if it has not lasted long enough to be listed. */
+  isFound(id: string): boolean
+  /** Whether a listed trouble seems to be over, and is kept only in case it comes back. */
+  isEnding(id: string): boolean
+  /** The lost-quorum trouble while this manager has no leader, dated from the loss. Elections do not count. */
+  lostQuorum(): Trouble | undefined
+  /** Since when this manager has run with a leader, apart from elections. */
+  quorumSinceMs(): number
 }

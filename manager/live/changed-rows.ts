@@ -5,8 +5,7 @@ import {
   resourceEvents,
   serviceEvents,
 } from '../../src/api/dashboard/event-rows.ts'
-import type { EventRow, NodeRow, TaskRow } from '../../src/api/dashboard/live.ts'
-import type { RowChanges } from '../../src/api/dashboard/row-changes.ts'
+import type { EventRow, NodeRow, RowChanges, TaskRow } from '../../src/api/dashboard/live.ts'
 import { nodeRow, serviceRow, taskRow } from '../../src/api/dashboard/rows.ts'
 import type { ManagerStatus, Node, Task } from '../../src/api/generated/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'

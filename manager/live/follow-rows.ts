@@ -1,4 +1,4 @@
-import { CHANGE_BATCH_MS, type RowChanges } from '../../src/api/dashboard/row-changes.ts'
+import { CHANGE_BATCH_MS, type RowChanges } from '../../src/api/dashboard/live.ts'
 import type { ManagerStatusResponse, RowsMessage } from '../../src/api/generated/control.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'

@@ -10,7 +10,7 @@ import type { RpcContext } from '../../src/base/rpc.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
-import { RECONNECT_MS } from '../store/reconnecting-nodes.ts'
+import { RECONNECT_MS } from '../store/node-status.ts'
 import { LogSubscription } from './log-subscription.ts'
 
 /** Subscriptions queued for one node: more than users have open at once. */

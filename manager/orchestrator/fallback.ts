@@ -2,7 +2,7 @@
  * The safety rule of updates: the last healthy task of the old version keeps running until the new version has proved
  * itself, which it has once one of its tasks has served for the monitor period. StopGate enforces it (D-884).
  */
-import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate } from '../../src/api/swarm/update-state.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import {
@@ -13,7 +13,7 @@ import {
   occupiesSlot,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
-import { isReconnecting } from '../store/reconnecting-nodes.ts'
+import { isReconnecting } from '../store/node-status.ts'
 import { isNodeDead } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { isTaskDirty } from './task-dirty.ts'

@@ -1,6 +1,6 @@
 /** Decides how the rollout of a service ends, and stores that. Revisions, clients and features only read it. */
 import type { Node, Outcome, Task } from '../../src/api/generated/objects.ts'
-import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
@@ -21,7 +21,7 @@ import {
 import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { isMeantToEnd } from '../start-order/condition.ts'
-import { isReconnecting } from '../store/reconnecting-nodes.ts'
+import { isReconnecting } from '../store/node-status.ts'
 import { lacksRollout, rolloutOf } from '../store/rollout.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { hasProvedItself } from './fallback.ts'

@@ -1,4 +1,4 @@
-import { hasFailedUpdate, isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate, isMovingForward } from '../../src/api/swarm/update-state.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'

@@ -1,5 +1,5 @@
 /** What happens to the old task of a slot that has a task of the new version too. */
-import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate } from '../../src/api/swarm/update-state.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import type { UpdateSlot } from './failed-slots.ts'

@@ -1,5 +1,5 @@
 import type { Task } from '../../src/api/generated/objects.ts'
-import { isRolling } from '../../src/api/swarm/checked-update.ts'
+import { isRolling } from '../../src/api/swarm/update-state.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { hasFailedByItself, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { compareClaims } from '../store/volume-records.ts'

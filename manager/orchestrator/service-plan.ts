@@ -1,4 +1,4 @@
-import { isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import { isMovingForward } from '../../src/api/swarm/update-state.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Cluster, Node, Outcome, Service, Task, TaskState } from '../../src/api/generated/objects.ts'

@@ -1,4 +1,4 @@
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import {

@@ -1,5 +1,5 @@
 /** Conditions other than task states that hold up an update: HTTP error rates, and a pause requested by label. */
-import { isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import { isMovingForward } from '../../src/api/swarm/update-state.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { FailingTask, Task } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'

@@ -1,5 +1,5 @@
 /** How an update ends without a failed task: it completes, or it misses its progress deadline. */
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { NS_PER_MS, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/generated/objects.ts'

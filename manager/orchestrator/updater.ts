@@ -1,4 +1,4 @@
-import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
 import { DEFAULT_UPDATE_MONITOR_MS, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import {

@@ -1,6 +1,6 @@
 import type { Task, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import { stopGraceMsOf } from '../../src/api/swarm/defaults.ts'
-import { firstToStop } from '../../src/api/swarm/labels/stop-order.ts'
+import { firstToStop } from '../../src/api/swarm/labels/depends-on.ts'
 import { isInitializing, isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import { migrationsUsing } from '../start-order/condition.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { AdaptiveElectionTimeout } from './election-patience.ts'
+import { AdaptiveElectionTimeout } from './ticker.ts'
 
 function after(...delaysMs: readonly number[]): AdaptiveElectionTimeout {
   const patience = new AdaptiveElectionTimeout()

@@ -1,3 +1,4 @@
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import {
   countLabel,
   durationLabelMs,
@@ -6,6 +7,7 @@ import {
   type Labels,
 } from '../../src/api/swarm/labels/label-values.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
+import { BACKUP_SCHEDULE_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import { parseSchedule, type Schedule } from './cron-schedule.ts'
 
 /**
@@ -51,4 +53,13 @@ function readScheduleLabels(labels: Labels): ScheduleSettings | undefined {
 /** As readScheduleLabels(), but returns the error's message instead of throwing. */
 export function tryScheduleLabels(labels: Labels): ScheduleSettings | string | undefined {
   return orReason(() => readScheduleLabels(labels))
+}
+
+/** Why backup schedules in the labels of a service or its mounts are invalid. */
+export function backupScheduleProblems({ annotations, task }: ServiceSpec): readonly string[] {
+  return [annotations, ...(task?.container?.mounts ?? []).map(({ volume }) => volume)]
+    .flatMap(each => each?.labels[BACKUP_SCHEDULE_LABEL]?.trim() || [])
+    .map(text => orReason(() => parseSchedule(text)))
+    .filter(problem => typeof problem === 'string')
+    .map(problem => `label ${BACKUP_SCHEDULE_LABEL}: ${problem}`)
 }

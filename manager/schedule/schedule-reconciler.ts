@@ -1,6 +1,6 @@
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { isScheduled, isSwarmCronjob, tendSchedule } from './tend-schedule.ts'
+import { isScheduled, isSwarmCronjob, tendSchedule } from './apply-schedule.ts'
 
 /** Starts the runs of services with a schedule in their labels. Key: a service id. */
 export class ScheduleReconciler implements Reconciler {

@@ -1,4 +1,4 @@
-import { normalizeArchitecture } from '../../src/api/swarm/architecture.ts'
+import { normalizeArchitecture } from '../../src/api/swarm/task-images.ts'
 import { supports } from '../../src/api/swarm/capability.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { gpuDemandOf } from '../../src/api/swarm/host/gpus.ts'

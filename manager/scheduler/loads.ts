@@ -1,6 +1,7 @@
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
-import type { StoreView } from '../store/object-store.ts'
+import { concernsTasks } from '../store/node-status.ts'
+import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import { NodeLoad } from './node-load.ts'
 
 /** The load of every node, counting these tasks and the failures of those that the scheduler placed. */
@@ -15,14 +16,14 @@ export function loadsOf(view: StoreView, tasks: Iterable<Task>, nowMs: number): 
 }
 
 /** The load of a node with all its tasks. */
-export function createLoad(view: StoreView, node: Node): NodeLoad {
+function createLoad(view: StoreView, node: Node): NodeLoad {
   const load = new NodeLoad(node)
   for (const task of view.tasksOfNode(node.id)) countTask(view, load, task, 1)
   return load
 }
 
 /** Adds a task to the load. @param times -1 to remove a task that was counted */
-export function countTask(view: StoreView, load: NodeLoad, task: Task, times: 1 | -1): void {
+function countTask(view: StoreView, load: NodeLoad, task: Task, times: 1 | -1): void {
   const state = stateOf(task)
   if (state === 'pending') return
   if (!isTerminal(state)) {
@@ -41,4 +42,66 @@ function wasPlaced(view: StoreView, task: Task): boolean {
 
 export function groupKey(task: Task): string {
   return `${task.serviceId}/${task.specVersion}`
+}
+
+type ChangeOf<K extends StoreChange['kind']> = Extract<StoreChange, { readonly kind: K }>
+
+/**
+ * The loads of all nodes, updated as tasks and nodes change. With a million tasks, counting them for each plan would
+ * take longer than the plan.
+ */
+export class LoadTable {
+  #view: StoreView | undefined
+  readonly #loads = new Map<string, NodeLoad>()
+  /** Plans depend on the order of nodes, which therefore must not depend on the order of their arrival. */
+  #isSorted = true
+
+  /** The state that the loads were computed from; undefined before the first commit. */
+  get view(): StoreView | undefined {
+    return this.#view
+  }
+
+  observe({ view, changes }: StoreCommit): void {
+    this.#view = view
+    if (changes !== 'all') {
+      for (const change of changes) if (change.kind === 'task') this.#followTask(change, view)
+      // Nodes last, because they count their present tasks.
+      for (const change of changes) if (change.kind === 'node') this.#followNode(change, view)
+    } else {
+      this.#loads.clear()
+      for (const node of view.list('node')) this.#loads.set(node.id, createLoad(view, node))
+      this.#isSorted = true
+    }
+  }
+
+  loads(nowMs: number): ReadonlyMap<string, NodeLoad> {
+    if (!this.#isSorted) {
+      const sorted = [...this.#loads].sort(([a], [b]) => (a < b ? -1 : 1))
+      this.#loads.clear()
+      for (const [id, load] of sorted) this.#loads.set(id, load)
+      this.#isSorted = true
+    }
+    for (const load of this.#loads.values()) load.forgetFailures(nowMs)
+    return this.#loads
+  }
+
+  #followTask({ action, object, old }: ChangeOf<'task'>, view: StoreView): void {
+    if (old !== undefined) this.#count(old, -1, view)
+    if (action !== 'remove') this.#count(object, 1, view)
+  }
+
+  #count(task: Task, times: 1 | -1, view: StoreView): void {
+    const load = task.nodeId === '' ? undefined : this.#loads.get(task.nodeId)
+    if (load !== undefined) countTask(view, load, task, times)
+  }
+
+  #followNode({ action, object: node, old }: ChangeOf<'node'>, view: StoreView): void {
+    const load = this.#loads.get(node.id)
+    if (action === 'remove') this.#loads.delete(node.id)
+    else if (load !== undefined && !concernsTasks(node, old)) load.node = node
+    else {
+      if (load === undefined) this.#isSorted = false
+      this.#loads.set(node.id, createLoad(view, node))
+    }
+  }
 }

@@ -7,7 +7,7 @@ import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { hasOwnClusterVolumes } from './cluster-volume-filter.ts'
-import { createExclusionCheck, predecessorsOf, type Predecessors } from './excludes-predecessor.ts'
+import { createExclusionCheck, predecessorsOf, preparedNodes, type Predecessors } from './predecessors.ts'
 import type { Filter, Surroundings } from './filter.ts'
 import { createFilters, explain, isFit, type Explanation } from './filters.ts'
 import { groupKey, loadsOf } from './loads.ts'
@@ -15,11 +15,9 @@ import { allowingNearlyFull, isNearlyFull, Replacements } from './nearly-full.ts
 import type { NodeLoad } from './node-load.ts'
 import { PlacementTree } from './placement-tree.ts'
 import { treeLevels } from './preferences.ts'
-import { preparedNodes } from './prepared-nodes.ts'
 import { constraintsAboutServices, isNear } from './service-constraints.ts'
 import { surroundingsOf } from './filter-input.ts'
-import { explainVolumes } from './explain-volumes.ts'
-import { VolumeHomes, type VolumeNeed } from './volume-homes.ts'
+import { explainVolumes, VolumeHomes, type VolumeNeed } from './volume-homes.ts'
 
 /** The plan for one pending task. */
 export type Placement =

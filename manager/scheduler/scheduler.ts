@@ -9,9 +9,9 @@ import { applyWrites } from '../store/apply-writes.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreChange, StoreCommit } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
-import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/reconnecting-nodes.ts'
+import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/node-status.ts'
 import { bindVolumes } from './bind-volumes.ts'
-import { LoadTable } from './load-table.ts'
+import { LoadTable } from './loads.ts'
 import { changesPlacement, placedTask, planPlacements, type Placement } from './plan-placements.ts'
 
 /** Quiet time after a change before planning, so that a service's tasks are placed together; and the longest delay. */

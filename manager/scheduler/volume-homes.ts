@@ -1,21 +1,22 @@
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
-import { isFormerCopy } from '../../src/api/swarm/volume/set-aside-names.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
+import { isFormerCopy } from '../../src/api/swarm/volume/data-epoch.ts'
 import {
   isSticky,
   plainVolumeMounts,
   stickyMounts,
   type StickyMount,
 } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { isComposeService } from '../../src/api/swarm/stack.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
 import { activeSlots, areVolumesSupported, hostOfVolume, userOf } from '../store/volume-records.ts'
 import { chooseData, type DataChoice, type DataFacts, type Home } from './choose-data.ts'
 import type { Filter } from './filter.ts'
 import { hostOf, unheardNodes, whyClosed } from './found-data.ts'
+import type { NodeLoad } from './node-load.ts'
 import { oneOffFilters } from './one-off-filters.ts'
 import { tiedTo, type TiedServices } from './project-volumes.ts'
 
@@ -192,7 +193,39 @@ export class VolumeHomes {
   }
 }
 
-export function whereIs({ name, homes }: VolumeNeed): string {
+function whereIs({ name, homes }: VolumeNeed): string {
   const hosts = homes.slice(0, 3).map(({ hostname }) => hostname)
   return `data of volume ${name} is on node ${hosts.join(' or ')}`
+}
+
+/** Why a task that is bound to its data finds no node: the data is unavailable, or its node fails another filter. */
+export function explainVolumes(
+  homes: VolumeHomes,
+  needs: readonly VolumeNeed[],
+  filters: readonly Filter[],
+  loads: ReadonlyMap<string, NodeLoad>,
+): string {
+  const doubt = needs.find(need => need.doubt !== undefined)?.doubt
+  if (doubt !== undefined) return doubt
+  const bound = needs.filter(need => need.homes.length > 0)
+  for (const { homes: own } of bound) {
+    const reasons = own.map(home => homes.whyClosed(home))
+    if (reasons[0] !== undefined && !reasons.includes(undefined)) return reasons[0]
+  }
+  const [first] = bound
+  if (first === undefined) return ''
+  const common = first.homes.find(({ nodeId }) => bound.every(need => need.homes.some(home => home.nodeId === nodeId)))
+  if (common === undefined) {
+    const to = first.homes[0]?.hostname
+    const moves = bound
+      .filter(need => !need.homes.some(({ hostname }) => hostname === to))
+      .map(({ name }) => `\`shoal volume move ${name} --to ${to}\``)
+    return `${bound.map(whereIs).join(', ')}; ${moves.join(' and ') || '`shoal volume move`'} brings them together`
+  }
+  const load = loads.get(common.nodeId)
+  const lacks = load === undefined ? [] : (filters.find(filter => !filter.isFit(load))?.lacks(load) ?? [])
+  return (
+    `${whereIs({ ...first, homes: [common] })}, which cannot take the task: ` +
+    `${lacks.map(({ reason }) => reason).join(', ')}; \`shoal volume move ${first.name}\` moves the data`
+  )
 }

@@ -1,7 +1,8 @@
 /** A deployment or rollback as one transaction: it ends the stack's newest revision, and begins the next. */
 import type { StackRevision } from '../../src/api/generated/objects.ts'
-import type { ChangeStackRequest, StackChange } from '../../src/api/generated/stacks.ts'
+import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/generated/stacks.ts'
 import { revisionCause } from '../../src/api/swarm/stack.ts'
+import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { confine } from '../control/deployer/confine.ts'
 import { contentInUse, isSameRevision } from '../control/revision-content.ts'
 import { endedRevision, replacedRevision, stateIn } from '../control/revision-outcome.ts'
@@ -10,7 +11,6 @@ import { managersWithout } from '../store/outdated-managers.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { applyStack, type AppliedStack } from './apply-stack.ts'
-import { refuseMissingBlobs } from './missing-blobs.ts'
 import { addRevision, isRollingOut, recordExternalChanges, REPLACED, updateNewest } from './revisions.ts'
 
 export interface ChangedStack {
@@ -105,4 +105,23 @@ function lastRevision(
   const { onFailure: _policy, rollbackNote: _note, ...revision } = stored
   if ((revision.outcome?.state ?? 'running') !== 'running') return { ...revision, unapproved: true }
   return endedRevision(tx, revision, { state: 'failed', reason: 'its client has rolled it back' }, nowMs)
+}
+
+/**
+ * Reports missing secrets and configs by name. A stack sends no ids, so the later error would be "malformed reference".
+ * @throws ShoalError `invalid-spec`
+ */
+function refuseMissingBlobs(view: StoreView, content: StackContent): void {
+  const exists = (kind: 'secret' | 'config', name: string): boolean =>
+    view.findByName(kind, name) !== undefined ||
+    content[`${kind}s`].some(spec => nameOf({ spec }).toLowerCase() === name.toLowerCase())
+  for (const spec of content.services) {
+    const { secrets = [], configs = [] } = spec.task?.container ?? {}
+    const references = [
+      ...secrets.map(({ secretId, secretName }) => ['secret', secretId, secretName] as const),
+      ...configs.map(({ configId, configName }) => ['config', configId, configName] as const),
+    ]
+    for (const [kind, id, name] of references)
+      if (id === '' && !exists(kind, name)) throw invalidSpec(`service ${nameOf({ spec })}: ${kind} not found: ${name}`)
+  }
 }

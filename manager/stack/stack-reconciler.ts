@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Service, Stack, StackRevision, Task } from '../../src/api/generated/objects.ts'
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'

@@ -1,4 +1,7 @@
+import { createHmac } from 'node:crypto'
+import { encode } from '../../src/api/codec/codec.ts'
 import type { ForecastNodesRequest, ForecastNodesResponse } from '../../src/api/generated/control.ts'
+import type { Stack } from '../../src/api/generated/objects.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
@@ -10,21 +13,22 @@ import type {
 } from '../../src/api/generated/stacks.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { checkInScope } from '../../src/api/swarm/stack-scope.ts'
+import { revisionCause, ROLLOUT_LEASE_MS } from '../../src/api/swarm/stack.ts'
 import type { Cancellation } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import { keepingProtection } from '../control/keep-protection.ts'
-import type { ObjectStore, StoreTx } from '../store/object-store.ts'
+import type { ObjectStore, StoreTx, StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { idsNeeded } from './apply-stack.ts'
 import { changeStack } from './change-stack.ts'
 import { forecastNodes } from './forecast-nodes.ts'
 import { forecast } from './forecast.ts'
-import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
-import { replacedBy, RolloutLeases } from './rollouts.ts'
+
+const PLAN_ID_LENGTH = 16
 
 /** The Stacks service of proto/stacks.proto on the leader. Each change of a stack is one transaction. */
 export class StackService {
@@ -134,5 +138,55 @@ function outdated({ name, planId }: ChangeStackRequest, now: string): ShoalError
     'plan-outdated',
     `the plan ${planId} of the stack ${name} no longer holds: the request or the cluster has changed since, and it ` +
       `would do something else now (${now}); look at a new plan`,
+  )
+}
+
+/**
+ * An id that stays the same while the request and the objects that it touches do. Keyed with a secret of the cluster:
+ * the request contains secrets, which could be guessed from a plain digest.
+ */
+function planIdOf(view: StoreView, request: ChangeStackRequest, changes: readonly StackChange[]): string {
+  const digest = createHmac('sha256', view.cluster()?.rootCa?.joinTokens?.manager ?? '')
+  const { name: stack, content, revision, prune } = request
+  digest.update(encode('ChangeStackRequest', { name: stack, content, revision, prune }))
+  for (const { kind, action, name, before, dataChanged } of changes)
+    digest.update(encode('StackChange', { kind, action, name, before, dataChanged }))
+  return digest.digest('hex').slice(0, PLAN_ID_LENGTH)
+}
+
+/**
+ * Tracks the stacks whose rollout a client is watching, so that other clients can wait. Kept only in the leader's
+ * memory: the client's next report informs a new leader, and a dead client's lease soon expires.
+ */
+class RolloutLeases {
+  readonly #clock: Clock
+  readonly #leases = new Map<string, { readonly revision: number; readonly untilMs: number }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  isHeld(stack: string): boolean {
+    return (this.#leases.get(stack)?.untilMs ?? -Infinity) > this.#clock.monotonicMs()
+  }
+
+  renew(stack: string, revision: number): void {
+    for (const name of this.#leases.keys()) if (!this.isHeld(name)) this.#leases.delete(name)
+    if ((this.#leases.get(stack)?.revision ?? 0) > revision) return
+    this.#leases.set(stack, { revision, untilMs: this.#clock.monotonicMs() + ROLLOUT_LEASE_MS })
+  }
+
+  release(stack: string, revision: number): void {
+    if (this.#leases.get(stack)?.revision === revision) this.#leases.delete(stack)
+  }
+}
+
+/** The newest revision after `number` that a client has deployed; 0: none. */
+export function replacedBy(stack: Stack | undefined, number: number): number {
+  const newest = stack?.revisions.at(-1)?.number ?? 0
+  // The stack was removed and deployed anew.
+  if (newest < number) return newest
+  return (
+    stack?.revisions.findLast(each => each.number > number && revisionCause(each) !== 'outside-change')?.number ?? 0
   )
 }

@@ -1,6 +1,6 @@
 /** Finds the services whose HTTP ingress responses decide whether an update is healthy. */
 import type { Service } from '../../src/api/generated/objects.ts'
-import { checksResponses, hasUnfinishedUpdate, isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import { checksResponses, hasUnfinishedUpdate, isMovingForward } from '../../src/api/swarm/update-state.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'

@@ -1,13 +1,17 @@
-import { familiarRepository, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
-import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
+import {
+  familiarRepository,
+  parseReference,
+  referenceKey,
+  type ImageReference,
+} from '../../src/api/engine/image-reference.ts'
 import type { PushedImage } from '../../src/api/generated/objects.ts'
-import { originOf } from '../../src/api/swarm/one-off.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
+import { originOf } from '../../src/api/swarm/one-off.ts'
 import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from './object-store.ts'
-import { matchesReference, tryParse, versionsOf } from './pushed-versions.ts'
 import { stackObjects } from './stack-objects.ts'
 
 /** Limit for all versions together: each change of the catalog rewrites it, at some 250 bytes a version. */
@@ -192,4 +196,26 @@ function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) =>
 function refersTo(text: string, image: PushedImage): boolean {
   const parsed = text.includes(familiarRepository(image.repository)) ? tryParse(text) : undefined
   return parsed !== undefined && matchesReference(image, parsed)
+}
+
+/** The versions with the reference's digest, which several tags and owners may have; else the newest of its tag. */
+export function versionsOf(view: StoreView, reference: string): readonly PushedImage[] {
+  const parsed = tryParse(reference)
+  return parsed === undefined
+    ? []
+    : (view.cluster()?.imageCatalog?.images ?? []).filter(image => matchesReference(image, parsed))
+}
+
+function matchesReference(image: PushedImage, { repository, tag = 'latest', digest }: ImageReference): boolean {
+  if (image.repository !== repository) return false
+  return digest === undefined ? image.tag === tag && !image.superseded : image.digest === digest
+}
+
+/** Undefined for an image id, which a service may have instead of a name. */
+export function tryParse(reference: string): ImageReference | undefined {
+  try {
+    return parseReference(reference)
+  } catch {
+    return undefined
+  }
 }

@@ -4,7 +4,7 @@ import { isNamedForStack, stackImagePrefix } from '../../src/api/swarm/stack-ima
 import { outOfScope } from '../../src/api/swarm/stack-scope.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
 import type { StoreView } from './object-store.ts'
-import { versionsOf } from './pushed-versions.ts'
+import { versionsOf } from './image-catalog.ts'
 
 /** References that a node would treat as an image id or id prefix, which could match any of its images. */
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{1,64}$/

@@ -1,7 +1,7 @@
 /** The stored outcome of a service's last change. manager/orchestrator/record-rollout.ts decides it. */
 import { make } from '../../src/api/codec/codec.ts'
 import type { Outcome, Service } from '../../src/api/generated/objects.ts'
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'
 

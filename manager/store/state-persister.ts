@@ -1,6 +1,6 @@
 import { decodeStored, encode } from '../../src/api/codec/codec.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
-import { itemsPerTurn } from '../../src/base/async/items-per-turn.ts'
+import { itemsPerTurn } from '../../src/base/async/event-loop-turns.ts'
 import type { KvStore, KvWrite } from '../../src/base/storage.ts'
 import { leanObject } from './lean-task.ts'
 import type { StoreChange } from './object-store.ts'

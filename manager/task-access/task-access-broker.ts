@@ -7,7 +7,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import type { ObjectStore } from '../store/object-store.ts'
-import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/reconnecting-nodes.ts'
+import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/node-status.ts'
 import { findContainer, type FoundContainer } from './find-container.ts'
 
 /** Maximum number of queued summonses (requests to connect to a manager) per node. */

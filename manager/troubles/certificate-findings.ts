@@ -1,9 +1,13 @@
 import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
 import { acmeSettings, type AcmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
 import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
-import { refusalCauseOf, refusalRemedy } from '../../src/api/swarm/http/certificate-remedies.ts'
-import { coversNames } from '../../src/api/swarm/http/certificate-status.ts'
-import { isExpiringSoon, isNotYetValid, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
+import { refusalCauseOf, refusalRemedy } from '../../src/api/swarm/http/remedies.ts'
+import {
+  coversNames,
+  isExpiringSoon,
+  isNotYetValid,
+  type Validity,
+} from '../../src/api/swarm/http/certificate-status.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { safeError, sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'

@@ -2,7 +2,7 @@
 import type { Volume, VolumeFailover } from '../../src/api/generated/objects.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import { counted, safeError, someNames } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { epochName } from '../../src/api/swarm/volume/set-aside-names.ts'
+import { epochName } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
 import { humanDuration } from '../../src/base/duration.ts'

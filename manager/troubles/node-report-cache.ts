@@ -1,5 +1,5 @@
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
-import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../src/api/swarm/trouble/response-counts.ts'
+import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 
 const FAILURE_LENGTH_MAX = 1_000

@@ -2,7 +2,7 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import { readPatchMark } from '../../src/api/swarm/labels/patch-label.ts'
+import { readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isAtMost, isInitializing, stateOf } from '../../src/api/swarm/task-state.ts'

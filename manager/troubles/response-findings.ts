@@ -4,7 +4,7 @@ import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { middlewareNames } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { ERROR_SHARE } from '../../src/api/swarm/trouble/response-counts.ts'
+import { ERROR_SHARE } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, repeatIfOpen, type Finding, type DetectionContext } from './finding.ts'
 import { serviceOutageIds } from './task-findings.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { installRemedy, modulesRemedy, systemOf, tooOld } from './host-remedies.ts'
-import { isAtLeast, versionIn } from './version-order.ts'
+import { isAtLeast, versionIn } from './host-needs.ts'
 
 test('versions are read as the programs print them', () => {
   const printed = {

@@ -1,6 +1,5 @@
 /** Installation advice for a host that lacks a requirement from host-needs.ts. */
-import { EXTRA_MODULES, installCommand, PROGRAMS, type Family, type ProgramName } from './host-needs.ts'
-import { isAtLeast } from './version-order.ts'
+import { EXTRA_MODULES, installCommand, isAtLeast, PROGRAMS, type Family, type ProgramName } from './host-needs.ts'
 
 /** A phrase that occurs in every message about an outdated program. */
 export const TOO_OLD = 'is too old for'

@@ -1,7 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import type { Clock } from '../base/clock.ts'
-import { maskValues } from '../base/text/mask-values.ts'
-import { printable } from '../base/text/printable.ts'
+import { maskValues, printable } from '../base/text/printable.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import type { ConnectionOptions } from '../client/resolve-endpoint.ts'
 import type { SopsFiles } from '../compose/sops/sops-files.ts'

@@ -16,8 +16,7 @@ import { givenConnection } from './context/connection-flags.ts'
 import { resolveEndpoint } from '../client/resolve-endpoint.ts'
 import { explainFileError } from './file-error.ts'
 import { HOST_PROGRAMS, needWholeShoal } from './installation.ts'
-import { explainLostStream } from './lost-stream.ts'
-import { otherEngineHint, unselectedClusterHint } from './other-engine.ts'
+import { explainLostStream, otherEngineHint, unselectedClusterHint } from './error-hints.ts'
 
 const EXIT_INTERRUPTED = 130
 /** The exit status of a process that SIGPIPE ended, as the docker CLI; scripts with `pipefail` check for it. */

@@ -1,5 +1,5 @@
 import { PREFIX } from '../api/swarm/http/own-names.ts'
-import type { HttpModel } from './model-http.ts'
+import type { HttpModel } from './model-service.ts'
 import type { KeyPath } from './model.ts'
 
 export const HTTP_KEY = 'x-shoal-http'

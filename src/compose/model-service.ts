@@ -1,6 +1,4 @@
-import type { BuildModel, DevelopModel } from './model-build.ts'
 import type { DeployModel, DeviceRequestModel } from './model-deploy.ts'
-import type { HttpModel } from './model-http.ts'
 import type {
   Duration,
   FileReferenceModel,
@@ -212,4 +210,87 @@ export interface BlockIoModel {
 export interface DeviceRateModel {
   readonly path?: string
   readonly rate?: number
+}
+
+/** `x-shoal-http` of a service. Each key is the name of a `shoal.http.*` label without that prefix. */
+export interface HttpModel extends HttpSetModel {
+  readonly routes?: Readonly<Record<string, HttpSetModel>>
+}
+
+export interface HttpSetModel {
+  readonly host?: Texts
+  readonly port?: string
+  readonly path?: Texts
+  readonly strip?: Texts
+  readonly tls?: string
+  readonly redirect?: string
+  readonly www?: string
+  readonly protocol?: string
+  readonly timeout?: string
+  readonly 'websocket-timeout'?: string
+  readonly retry?: string
+  readonly 'server-name'?: string
+  readonly verify?: string
+  readonly sticky?: string
+  readonly weight?: string
+  readonly auth?: string
+  readonly 'forward-auth'?: string
+  readonly 'forward-auth-headers'?: Texts
+  readonly allow?: Texts
+  readonly rate?: string
+  readonly body?: string
+  readonly cors?: Texts
+  readonly 'cors-methods'?: Texts
+  readonly 'cors-headers'?: Texts
+  readonly 'cors-expose'?: Texts
+  readonly 'cors-credentials'?: string
+  readonly 'cors-max-age'?: string
+  readonly compress?: Texts
+  readonly 'redirect-paths'?: Texts
+  readonly maintenance?: string
+  readonly 'maintenance-allow'?: Texts
+  readonly headers?: TextMap
+  readonly 'request-headers'?: TextMap
+}
+
+/** `build` of a service. A cluster does not build images: `stack deploy --build` does, before it deploys. */
+export interface BuildModel {
+  readonly context?: string
+  readonly dockerfile?: string
+  readonly dockerfile_inline?: string
+  readonly additional_contexts?: TextMap
+  readonly args?: Named<string | null>
+  readonly cache_from?: Texts
+  readonly cache_to?: Texts
+  readonly entitlements?: Texts
+  readonly extra_hosts?: Texts
+  readonly isolation?: string
+  readonly labels?: TextMap
+  readonly network?: string
+  readonly no_cache?: boolean
+  readonly no_cache_filter?: Texts
+  readonly platforms?: Texts
+  readonly privileged?: boolean
+  readonly provenance?: string
+  readonly pull?: boolean
+  readonly sbom?: string
+  readonly secrets?: readonly FileReferenceModel[]
+  readonly shm_size?: Size
+  readonly ssh?: TextMap
+  readonly tags?: Texts
+  readonly target?: string
+  readonly ulimits?: Named<UlimitModel>
+}
+
+/** `develop` of a service, for development on one host. */
+export interface DevelopModel {
+  readonly watch?: readonly {
+    readonly path?: string
+    readonly action?: string
+    readonly target?: string
+    readonly ignore?: Texts
+    readonly include?: Texts
+    readonly initial_sync?: boolean
+    readonly exec?: HookModel
+  }[]
 }

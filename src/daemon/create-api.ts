@@ -1,7 +1,13 @@
+import { readdir } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { diskUsage } from '../../agent/engine/snapshot/disk-usage.ts'
+import { TREES_FOLDER } from '../../agent/engine/volume/volume-records.ts'
 import { deviceWarnings } from '../../agent/exec/offered-resources.ts'
+import type { OtherUsage, UsageSum } from '../api/engine/other-usage-json.ts'
 import { TROUBLES_RPC } from '../api/generated/methods.ts'
 import { createClusterTlsReader } from '../ca/tls-info.ts'
+import { API_FEATURES } from '../features/api.ts'
 import { createApiServer } from '../http/api-server.ts'
 import type { Backends } from '../http/backends.ts'
 import { clusterInfoToJson } from '../http/convert/cluster.ts'
@@ -9,6 +15,7 @@ import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { SystemBackend } from '../http/routes/system.ts'
 import type { HttpServer } from '../http/server/http-server.ts'
 import type { TaskAccessBackend } from '../http/task-access/task-access-backend.ts'
+import { BLOB_FOLDER } from '../platform/files/blob-folder.ts'
 import { createControlBackend } from './api/control-client.ts'
 import { createLiveBackend } from './api/live-backend.ts'
 import { withLocalLogs } from './api/local-logs.ts'
@@ -16,9 +23,7 @@ import { Staleness } from './api/staleness.ts'
 import { createSwarmBackend } from './api/swarm-backend.ts'
 import { createSystemBackend } from './api/system-backend.ts'
 import { deviceFolders } from './config/device-folders.ts'
-import { otherUsage } from './api/other-usage.ts'
 import { createDoctorBackend } from './doctor/doctor-backend.ts'
-import { API_FEATURES } from '../features/api.ts'
 import { createFeatures } from './feature.ts'
 import { createHostWarnings } from './host-fitness.ts'
 import type { Host } from './host.ts'
@@ -167,4 +172,23 @@ function clusterBackends(
     recovery: createRecoveryBackend(swarm, clock),
     doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),
   } satisfies Partial<Backends>
+}
+
+/** Measures what is on this host's disk besides images, containers, volumes and build cache. */
+async function otherUsage({ engine, live }: Pick<Host, 'engine' | 'live'>): Promise<OtherUsage> {
+  const { dataRoot } = live.current
+  const logs = (await engine.logSizes()).filter(bytes => bytes > 0)
+  const kept = await engine.keptLogs.usage()
+  return {
+    Logs: { Count: logs.length, Size: logs.reduce((sum, bytes) => sum + bytes, 0) },
+    KeptLogs: { Count: kept.files, Size: kept.bytes },
+    VolumeCopies: await usageOf(join(dataRoot, 'volumes', TREES_FOLDER), 'folders'),
+    PushedImages: await usageOf(join(dataRoot, 'swarm', BLOB_FOLDER), 'files'),
+  }
+}
+
+async function usageOf(folder: string, counted: 'files' | 'folders'): Promise<UsageSum> {
+  const entries = await readdir(folder, { withFileTypes: true }).catch(() => [])
+  const Count = entries.filter(entry => entry.isDirectory() === (counted === 'folders')).length
+  return { Count, Size: Count === 0 ? 0 : await diskUsage(folder) }
 }

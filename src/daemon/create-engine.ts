@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { LocalBuilder } from '../../agent/build/local-builder.ts'
@@ -25,9 +26,15 @@ import { networkOptions } from './config/network-options.ts'
 import { proxiesOf } from './config/proxies.ts'
 import { SETTINGS } from './config/settings/settings.ts'
 import { idMapping, readHostText } from './config/user-namespaces.ts'
-import { protectFromOomKiller } from './oom-score.ts'
 
 export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
+
+const OOM_SCORE_PATH = '/proc/self/oom_score_adj'
+/**
+ * With this margin, the OOM killer picks a Shoal process only if it exceeds every task by half of the host's memory.
+ * That process is then the cause of the shortage, and containers survive it.
+ */
+const OOM_SCORE_MARGIN = 500
 
 export interface EngineDeps {
   readonly kernel: Kernel
@@ -130,5 +137,28 @@ function registryConfig({
     downloadsMax,
     uploadsMax,
     attemptsMax: downloadAttemptsMax,
+  }
+}
+
+/**
+ * Makes the OOM killer pick tasks before this process, and before the manager, monitors and proxy, which inherit its
+ * score. Containers do not inherit it.
+ * @param given the setting `oom-score-adjust`; 0 leaves the score as it is
+ * @returns the offset to add to tasks' scores if this process may not lower its own
+ */
+export function protectFromOomKiller(given: number | undefined, path = OOM_SCORE_PATH): number {
+  if (given !== undefined) {
+    if (given !== 0) writeFileSync(path, String(given))
+    return 0
+  }
+  const own = Number(readFileSync(path, 'utf8'))
+  // The service manager has already lowered the score.
+  if (own < 0) return 0
+  try {
+    writeFileSync(path, String(-OOM_SCORE_MARGIN))
+    return 0
+  } catch {
+    // Without CAP_SYS_RESOURCE, as in system containers.
+    return own + OOM_SCORE_MARGIN
   }
 }

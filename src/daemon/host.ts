@@ -5,22 +5,20 @@ import type { ApiSocket } from '../../agent/engine/container/create/bind-sources
 import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
 import { createLinuxNetworkKernel } from '../../agent/kernel/linux/linux-network-kernel.ts'
-import { ShoalError, messageOf } from '../base/errors.ts'
+import { TaskGroup } from '../base/async/task-group.ts'
+import { messageOf, ShoalError } from '../base/errors.ts'
 import { createHexId } from '../base/ids.ts'
 import type { KvStore } from '../base/storage.ts'
-import { TaskGroup } from '../base/async/task-group.ts'
 import { NODE_HOOKS, type SharedServices } from '../features/node.ts'
 import { StateFile } from '../node/state-file.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { V8Heap } from '../platform/processes/buffer-collector.ts'
-import { HeapTrimmer } from '../platform/processes/heap-trimmer.ts'
+import { HeapTrimmer, mallocTrim } from '../platform/processes/heap-trimmer.ts'
 import { IdleCollector } from '../platform/processes/idle-collector.ts'
-import { mallocTrim } from '../platform/processes/malloc-trim.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { AuditLog } from './api/audit-log.ts'
 import { createEngine } from './create-engine.ts'
-import { checkDataFormat } from './data-format.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { SelfCheck } from './doctor/self-check.ts'
 import { refuseOldNftables, refuseUnfitSystem } from './host-fitness.ts'
@@ -30,6 +28,9 @@ import { MemoryReserve } from './memory-reserve.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import type { HostDeps } from './node-feature.ts'
+
+/** Version of all formats below the data root (docs/reference/formats.md). */
+const DATA_FORMAT = 1
 
 /** The parts of a daemon that it has with or without a cluster. */
 export interface Host extends HostDeps, SharedServices {
@@ -117,4 +118,20 @@ function engineId(dataRoot: string, random: CryptoRandom): string {
   const id = `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`
   file.write({ id })
   return id
+}
+
+/**
+ * Refuses a data root in a newer format, which this build would misread. A missing version means the first format.
+ * @throws ShoalError `data-root-newer` (failed-precondition)
+ */
+function checkDataFormat(dataRoot: string): void {
+  const path = join(dataRoot, 'format.json')
+  const format = new StateFile<{ readonly format: number }>(path).read()?.format ?? 1
+  if (format <= DATA_FORMAT) return
+  throw new ShoalError(
+    'failed-precondition',
+    'data-root-newer',
+    `${path} says that a newer version of Shoal keeps its data here, in format ${format}; this one reads ` +
+      `formats up to ${DATA_FORMAT}, and has changed nothing. Install the newer version again`,
+  )
 }

@@ -1,5 +1,5 @@
 import { WARNING_HEADER } from '../api/engine/warning-header.ts'
-import { downgradeWarning } from '../api/swarm/downgrade-warning.ts'
+import { downgradeWarning } from '../api/swarm/capability.ts'
 import type { RuledRoute } from '../http/access/route-rules.ts'
 import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { DaemonFeature } from './feature.ts'

@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts'
-import { createTurnQueue } from '../base/async/turn-queue.ts'
+import { createTurnQueue } from '../base/async/event-loop-turns.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import { createAccessCheck } from './access/access-check.ts'

@@ -1,7 +1,6 @@
 import type { OtherUsage } from '../api/engine/other-usage-json.ts'
 import type { TaskAccessBackend } from './task-access/task-access-backend.ts'
-import type { LiveBackend } from './live/live-backend.ts'
-import type { LoadBackend } from './live/load-backend.ts'
+import type { LiveBackend, LoadBackend } from './live/live-backend.ts'
 import type { AuditBackend } from './routes/audit.ts'
 import type { BuildBackend } from './routes/build.ts'
 import type { ContainerFilesBackend } from './routes/container-files.ts'

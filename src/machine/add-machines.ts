@@ -4,13 +4,12 @@ import { nameOfNode } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { formCluster, type FormOptions, type Joiner } from './form-cluster.ts'
 import { KnownMachines, type MachineOrigin } from './known-machines.ts'
-import { machineProblem, onAll, refuse, type MachineDeps } from './machine-parts.ts'
-import { Logins } from './ssh/logins.ts'
-import type { SshHost } from './ssh/ssh-host.ts'
+import { machineProblem, onAll, refuse, type MachineDeps } from './machine-deps.ts'
+import { Logins, type SshHost } from './ssh/ssh-host.ts'
 import { describeTarget } from './ssh/ssh-target.ts'
 import { checkClock } from './steps/clock.ts'
-import { chooseAddresses, isInSubnet } from './steps/cluster-address.ts'
-import { applySettings, type DaemonSettings } from './steps/daemon-settings.ts'
+import { awaitPrivateAddress, chooseAddresses, isInSubnet } from './steps/cluster-address.ts'
+import { applySettings, installPackage, startDaemon, type DaemonSettings } from './steps/install.ts'
 import { findCluster, type TargetCluster } from './steps/find-cluster.ts'
 import {
   fitProblems,
@@ -20,10 +19,8 @@ import {
   type InspectedHost,
 } from './steps/fit.ts'
 import { readFacts } from './steps/host-facts.ts'
-import { installPackage, startDaemon } from './steps/install.ts'
 import { settledMembership, type Role } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
-import { awaitPrivateAddress } from './steps/private-address.ts'
 
 const NO_MANAGER = 'there is no cluster yet, so one of the hosts must be a manager: leave out --worker'
 

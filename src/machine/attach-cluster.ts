@@ -1,7 +1,7 @@
 import { checkClusterName, nameOfCluster, nameOfNode, originOfNode, readMembership } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, urlOf, type KnownMachine } from './known-machines.ts'
-import { machineProblem, refuse, type MachineDeps } from './machine-parts.ts'
+import { machineProblem, refuse, type MachineDeps } from './machine-deps.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts } from './steps/host-facts.ts'

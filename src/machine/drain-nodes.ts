@@ -3,7 +3,7 @@ import type { StickyVolumeJson } from '../api/engine/sticky-volume-json.ts'
 import type { Node } from '../api/engine/swarm-json.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { changeNode, nameOfNode } from './cluster.ts'
-import { machineProblem, onAll, type MachineDeps } from './machine-parts.ts'
+import { machineProblem, onAll, type MachineDeps } from './machine-deps.ts'
 import { findStranded } from './stranded-services.ts'
 
 type DrainDeps = MachineDeps & { readonly isForced: boolean }

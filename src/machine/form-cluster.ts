@@ -9,7 +9,7 @@ import { isPrivate } from './steps/cluster-address.ts'
 import type { FindClusterDeps, TargetCluster } from './steps/find-cluster.ts'
 import { assignRoles, initCluster, joinCluster, waitUntilReady, type Role } from './steps/join.ts'
 import { openPorts, SWARM_PORT, VXLAN_PORT, type ClusterPorts } from './steps/open-ports.ts'
-import type { Peer } from './steps/ports.ts'
+import type { Peer } from './steps/probe-ports.ts'
 
 /** Members against which new hosts are tested, managers first. With `--open-firewall` it is all of them. */
 const TESTED_MEMBERS_MAX = 16

@@ -2,10 +2,9 @@ import { labelNode, NODE_LIMIT_MS, openManager, repointCluster } from './cluster
 import { awaitBoot, targetOf } from './create-machines.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, waitFor, type MachineDeps } from './machine-parts.ts'
-import { Logins } from './ssh/logins.ts'
+import { machineProblem, waitFor, type MachineDeps } from './machine-deps.ts'
+import { Logins, SshHost } from './ssh/ssh-host.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
-import { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 import { startDaemon } from './steps/install.ts'
 

@@ -7,7 +7,7 @@ import { changeNode, isNodeReady, NODE_LIMIT_MS, openManager, readMembership, re
 import { checkDrain, DrainedNodes, refuseStrandedData, whyVolumeStays } from './drain-nodes.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, onAll, waitFor, type MachineDeps } from './machine-parts.ts'
+import { machineProblem, onAll, waitFor, type MachineDeps } from './machine-deps.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'

@@ -7,8 +7,8 @@ import type { StoreCommit } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
 import { NO_INVENTORIES } from '../../manager/store/volume-inventories.ts'
 import { NodeReportCache } from '../../manager/troubles/node-report-cache.ts'
-import { ProblemDetector } from '../../manager/troubles/problem-detector.ts'
-import { ProblemTracker } from '../../manager/troubles/problem-tracker.ts'
+import { ProblemDetector } from '../../manager/troubles/trouble-detector.ts'
+import { ProblemTracker } from '../../manager/troubles/trouble-tracker.ts'
 
 const [nodes = 1_000, services = 1_000, replicas = 100] = process.argv.slice(2).map(Number)
 const ROUNDS = 21

@@ -78,7 +78,7 @@ export const JOBS: readonly Job[] = [
     sign: /\b(_handle|_(read|writ)ableState|_httpMessage|getCurrentBuffer|secureConnecting|process\.binding)\b/,
   },
   { job: 'compute a SHA-256', home: 'src/system/sha256.ts', sign: /\b(createHash|hash)\('sha256'/ },
-  { job: "find a node's zone", home: 'src/api/swarm/labels/node-zone.ts', sign: /topology\.kubernetes\.io\/zone/ },
+  { job: "find a node's zone", home: 'src/api/swarm/labels/node-labels.ts', sign: /topology\.kubernetes\.io\/zone/ },
   {
     job: 'recognise an error for which hasRemoteCode() has no code',
     home: 'src/client/error-text.ts',

@@ -13,9 +13,8 @@ import type { Operation, PreparedStep, SourceFiles } from '../interpreter/operat
 import type { Solver } from '../solver/solver.ts'
 import { EMPTY_TREE, keyOf, treeOfImage, type Tree } from '../solver/tree.ts'
 import { BuildCache } from './build-cache.ts'
-import { sourceImage } from './source-image.ts'
+import { commitStep, sourceImage, takeFromCache } from './step-images.ts'
 import { invalid, type Stage } from './stage.ts'
-import { commitStep, takeFromCache } from './step-images.ts'
 import type { StepText } from './step-image.ts'
 
 type Steps = AsyncGenerator<BuildMessage, void>

@@ -1,9 +1,11 @@
+import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
+import { baseImage } from '../base-image.ts'
 import type { BuildSession } from '../build-session.ts'
 import type { BuildCache } from './build-cache.ts'
+import { invalid, type Stage } from './stage.ts'
 import { addStepImage, type StepText } from './step-image.ts'
-import type { Stage } from './stage.ts'
 
 /** Looks for an image of an earlier build with this step's result. On a hit, returns the stage after the step. */
 export async function takeFromCache(
@@ -51,4 +53,30 @@ export async function commitStep(
 
 function configOf({ config, author, hasCmd }: StageConfig): StageConfig {
   return { config, author, hasCmd }
+}
+
+/**
+ * Resolves `--from`: a stage by number or name, else an image.
+ * @param stages the current one is the last
+ * @returns the image's id; '' for one without files
+ */
+export async function* sourceImage(
+  from: string,
+  stages: readonly Stage[],
+  session: BuildSession,
+): AsyncGenerator<BuildMessage, string> {
+  const prefix = `invalid from flag value ${from}`
+  const isNumber = /^\d+$/.test(from)
+  const stage = isNumber ? stages[Number(from)] : stages.find(({ name }) => name === from.toLowerCase())
+  if (stage === stages.at(-1)) throw invalid(`${prefix}: refers to current build stage`)
+  if (stage !== undefined) return stage.imageId
+  if (isNumber) throw invalid(`${prefix}: index out of bounds`)
+  if (from === 'scratch') return ''
+  try {
+    return yield* baseImage(from, '', session)
+  } catch (error) {
+    throw error instanceof ShoalError
+      ? new ShoalError(error.kind, error.code, `${prefix}: ${error.message}`, { cause: error })
+      : error
+  }
 }

@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises'
-import { decodeCommented } from '../../../src/base/text/decode-commented.ts'
+import { posix } from 'node:path'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { decodeCommented } from '../../../src/base/text/decode-text.ts'
 import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
 
 /** Limit for a Dockerfile, and for a .dockerignore. */
@@ -30,4 +31,19 @@ export function definitionText(name: string, bytes: Uint8Array): string {
 
 function badDefinition(message: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-dockerfile', message)
+}
+
+/** The patterns of a .dockerignore as clients match them: cleaned paths, from the context's root. */
+export function ignorePatterns(text: string): readonly string[] {
+  return text.split('\n').flatMap(line => {
+    if (line.startsWith('#') || line.trim() === '') return []
+    const [, not = '', pattern = ''] = /^(!?)\s*(.*)$/s.exec(line.trim()) ?? []
+    // The client refuses a "!" that stands alone.
+    if (pattern === '') return [not]
+    const clean = posix
+      .normalize(pattern)
+      .replace(/(?<=.)\/$/, '')
+      .replace(/^\/(?=.)/, '')
+    return [`${not}${clean}`]
+  })
 }

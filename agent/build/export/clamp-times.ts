@@ -1,3 +1,6 @@
+import type { ImageStore } from '../../engine/image/image-store.ts'
+import { withConfigFields, type BuiltImage } from './built-images.ts'
+
 const BLOCK = 512
 /** Fields of a tar header: first byte, and the one after the last. */
 const SIZE = [124, 136] as const
@@ -62,4 +65,46 @@ function clampRecords(records: Buffer, epoch: number): number | undefined {
     else if (Number(value) > epoch) records.write(String(epoch).padStart(value.length, '0'), at + head.length, 'latin1')
   }
   return size
+}
+
+interface DateDeps {
+  readonly store: ImageStore
+  readonly hold: (release: () => Promise<void>) => void
+}
+
+/**
+ * Clamps the times in an image's history to the epoch and, with `rewritesTimes`, those in its layers. The base image's
+ * part stays unchanged, so that registries and hosts still share its layers.
+ * @param epoch seconds since 1970
+ */
+export async function clampImageTimes(
+  image: BuiltImage,
+  { epoch, rewritesTimes }: { readonly epoch: number; readonly rewritesTimes: boolean },
+  deps: DateDeps,
+  signal: AbortSignal,
+): Promise<BuiltImage> {
+  const { file, base } = image
+  const limit = new Date(epoch * 1000).toISOString().replace('.000', '')
+  const clamp = (time: string | undefined): string => (Date.parse(time ?? '') <= epoch * 1000 ? (time ?? '') : limit)
+  const diffIds: string[] = []
+  for (const [at, diffId] of image.diffIds.entries())
+    diffIds.push(rewritesTimes && at >= base.layers ? await rewriteLayer(diffId, epoch, deps, signal) : diffId)
+  return withConfigFields(image, {
+    created: clamp(file.created),
+    history: file.history?.map((entry, at) =>
+      at < base.history ? entry : { ...entry, created: clamp(entry.created) },
+    ),
+    rootfs: { ...file.rootfs, diff_ids: diffIds },
+  })
+}
+
+async function rewriteLayer(
+  diffId: string,
+  epoch: number,
+  { store, hold }: DateDeps,
+  signal: AbortSignal,
+): Promise<string> {
+  await using unpacked = await store.layers.unpack(clampTimes(store.layers.tar(diffId), epoch), signal)
+  hold(await store.pin([unpacked.diffId]))
+  return (await store.layers.keep(unpacked)).diffId
 }

@@ -13,7 +13,7 @@ import { sendBytes, sendFiles, type FilesToSend } from '../buildkit/session/send
 import { TimeSlicer } from '../copy/time-slicer.ts'
 import { StepRoot } from '../step-root.ts'
 import type { BuiltImage, BuiltImages } from './built-images.ts'
-import type { ExportAnswer, ExportDeps } from './export-parts.ts'
+import type { ExportAnswer, ExportDeps } from './export-deps.ts'
 import { contentsOf, filesOf, type ExportedFile, type FilesOptions } from './image-files.ts'
 import type { FilesOutput } from './output.ts'
 import type { Provenance } from './provenance.ts'

@@ -1,9 +1,9 @@
 import type { ProgressStep } from '../buildkit/control/build-progress.ts'
 import type { BuiltImage, BuiltImages } from './built-images.ts'
-import { clampImageTimes } from './date-image.ts'
+import { clampImageTimes } from './clamp-times.ts'
 import { exportArchive } from './export-archive.ts'
 import { exportFiles } from './export-files.ts'
-import type { ExportAnswer, ExportDeps } from './export-parts.ts'
+import type { ExportAnswer, ExportDeps } from './export-deps.ts'
 import { exportToStore } from './export-to-store.ts'
 import type { Output } from './output.ts'
 

@@ -2,7 +2,7 @@ import { familiarKey, parseReference } from '../../../src/api/engine/image-refer
 import { platformText } from '../../engine/image/platform.ts'
 import type { ProgressStep } from '../buildkit/control/build-progress.ts'
 import { imageForHost, type BuiltImage, type BuiltImages } from './built-images.ts'
-import { imageAnswer, type ExportAnswer, type ExportDeps } from './export-parts.ts'
+import { imageAnswer, type ExportAnswer, type ExportDeps } from './export-deps.ts'
 import { layOut, planLayout } from './image-layout.ts'
 import type { Descriptor } from './layer-blobs.ts'
 import type { StoreOutput } from './output.ts'

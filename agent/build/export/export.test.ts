@@ -9,7 +9,7 @@ import type { BuiltImage } from './built-images.ts'
 import { CacheExchange } from './cache/cache-exchange.ts'
 import { cacheImage, stepsIn } from './cache/cache-image.ts'
 import { clampTimes } from './clamp-times.ts'
-import type { ExportDeps } from './export-parts.ts'
+import type { ExportDeps } from './export-deps.ts'
 import { layOut } from './image-layout.ts'
 import { readOutput, type ImageFormat } from './output.ts'
 

@@ -2,7 +2,7 @@ import { familiarKey, parseReference, splitRepository } from '../../../src/api/e
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { pushEach, pushFile, pushLayer, pushSmall, type PushSurroundings } from '../../engine/registry/push-image.ts'
 import { credentialsFor } from '../buildkit/session/credentials.ts'
-import type { ExportDeps } from './export-parts.ts'
+import type { ExportDeps } from './export-deps.ts'
 import type { ImageLayout } from './image-layout.ts'
 import {
   usesDefaultCompression,

@@ -1,7 +1,7 @@
-import { closest } from '../../../src/base/text/closest.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { parseBinarySize } from '../../../src/base/human-size.ts'
-import { optionFields, switchOf } from './option-fields.ts'
+import { closest } from '../../../src/base/text/closest.ts'
+import { csvFields } from '../../../src/base/text/csv-fields.ts'
 
 const TYPES = ['bind', 'cache', 'tmpfs', 'secret', 'ssh'] as const
 const SHARINGS = ['shared', 'private', 'locked'] as const
@@ -99,4 +99,31 @@ function number(value: string, key: string, radix: 8 | 10): number {
   const read = (radix === 8 ? /^[0-7]+$/ : /^\d+$/).test(value) ? Number.parseInt(value, radix) : NaN
   if (!(read <= NUMBER_MAX)) throw badMount(`invalid value ${value} for ${key}`)
   return read
+}
+
+/** `key=value`, or a key alone. */
+export interface OptionField {
+  /** In lower case. */
+  readonly key: string
+  readonly value: string | undefined
+  /** As written. */
+  readonly text: string
+}
+
+/** The fields of an option such as `--mount`; undefined when its quotes are wrong. */
+export function optionFields(option: string): readonly OptionField[] | undefined {
+  return csvFields(option)?.map(text => {
+    const at = text.indexOf('=')
+    return {
+      key: (at < 0 ? text : text.slice(0, at)).toLowerCase(),
+      value: at < 0 ? undefined : text.slice(at + 1),
+      text,
+    }
+  })
+}
+
+/** A boolean as Go reads it; a key alone is true. Undefined for other words. */
+export function switchOf(value = 'true'): boolean | undefined {
+  if (/^(1|t|T|true|True|TRUE)$/.test(value)) return true
+  return /^(0|f|F|false|False|FALSE)$/.test(value) ? false : undefined
 }

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { CdiFile } from '../../engine/runtime/cdi-specs.ts'
-import { optionFields, switchOf } from './option-fields.ts'
+import { optionFields, switchOf } from './mount-fields.ts'
 
 /** A RUN --device request: "vendor.com/kind=name", "=*" for all of a kind, a kind alone for its first, or a class. */
 export interface WantedDevice {

@@ -8,7 +8,7 @@ import { parseDockerfile } from '../../dockerfile/parse-dockerfile.ts'
 import { readInstruction } from '../../dockerfile/read-instruction.ts'
 import { BUILDKIT } from '../dialect.ts'
 import { grantedDevices } from './run-devices.ts'
-import { runKeyInputs } from './run-facts.ts'
+import { runKeyInputs } from './run-operation.ts'
 import { planRun, type RunPlan } from './run-plan.ts'
 import { clipped, stepOutput } from './step-output.ts'
 

@@ -1,22 +1,20 @@
 import type { BuildRequest, FolderSource } from '../../../src/api/engine/build-request.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
+import { sourcesOf } from '../../dockerfile/dockerfile-stages.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import { beginStage } from '../../dockerfile/metadata.ts'
-import { parsePlatform } from '../../engine/image/platform.ts'
+import { parsePlatform, platformText } from '../../engine/image/platform.ts'
 import { BUILDKIT } from '../dialect.ts'
 import { interpret } from '../interpreter/interpret.ts'
 import type { Operation } from '../interpreter/operation.ts'
 import { findNamedContext } from '../named-contexts.ts'
 import type { BaseImages } from './base-images.ts'
-import { copyOfFolder, withNamedContexts } from './named-stages.ts'
-import { neededStages } from './needed-stages.ts'
 import { stageNamed, targetStage, type DockerfileStage, type DockerfileStages } from './read-stages.ts'
 import type { SourceFolders } from './source-folders.ts'
 import { SCRATCH, type FileStep, type StagePlan, type StageSteps } from './stage-plan.ts'
 import { atLine } from './step-error.ts'
-import { targetPlatform } from './target-platform.ts'
 
 export interface PlannerDeps {
   readonly request: BuildRequest
@@ -172,4 +170,75 @@ function isListed({ name, index }: DockerfileStage, list: readonly string[] = []
 
 function invalid(message: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-dockerfile', message)
+}
+
+/** Replaces each stage that a `--build-context` overrides, so that none of its own instructions are built. */
+function withNamedContexts(
+  stages: readonly DockerfileStage[],
+  contexts: BuildRequest['contexts'],
+): readonly DockerfileStage[] {
+  return stages.map(stage =>
+    stage.name === undefined || findNamedContext(contexts, stage.name) === undefined
+      ? stage
+      : { ...stage, from: { ...stage.from, image: stage.name, platform: undefined }, instructions: [] },
+  )
+}
+
+/** A synthetic COPY that turns a folder context into a base image with files but no configuration. */
+function copyOfFolder(name: string, line: number): Instruction {
+  return {
+    original: `COPY --from=${name} . /`,
+    line,
+    kind: 'copy',
+    sources: ['.'],
+    destination: '/',
+    heredocs: [],
+    from: name,
+    chown: undefined,
+    chmod: undefined,
+    checksum: undefined,
+    exclude: [],
+    parents: false,
+    link: false,
+    keepGitDir: undefined,
+    unpack: undefined,
+  }
+}
+
+/**
+ * Stages that this one is built from or copies from, so that they can begin at once. Sources whose names have variables
+ * of a stage are left out: their stages begin when a step asks for them.
+ * @param expand expands the variables of ARG instructions before the first FROM
+ */
+function neededStages(
+  stages: readonly DockerfileStage[],
+  wanted: DockerfileStage,
+  expand: (word: string) => string,
+): readonly DockerfileStage[] {
+  const found = new Set<DockerfileStage>()
+  const visit = (stage: DockerfileStage): void => {
+    const before = stages.slice(0, stage.index)
+    const names = [expand(stage.from.image), ...stage.instructions.flatMap(sourcesOf)]
+    for (const name of names) {
+      const source = /^\d+$/.test(name) ? before[Number(name)] : stageNamed(before, name)
+      if (source === undefined || found.has(source)) continue
+      found.add(source)
+      visit(source)
+    }
+  }
+  visit(wanted)
+  return [...found]
+}
+
+/**
+ * Normalizes a `--platform` to the value of TARGETPLATFORM; '' for none.
+ * @param architecture the host's architecture
+ * @throws `invalid-platform`
+ */
+export function targetPlatform(wanted: string, architecture: string): string {
+  if (wanted === '') return ''
+  const platform = parsePlatform(wanted, { os: 'linux', architecture })
+  // 32-bit ARM always has a variant.
+  const variant = platform.architecture === 'arm' ? (platform.variant ?? '7').replace(/^\d$/, 'v$&') : platform.variant
+  return platformText({ ...platform, ...(variant === undefined ? {} : { variant }) })
 }

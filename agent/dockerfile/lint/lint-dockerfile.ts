@@ -1,18 +1,18 @@
 import type { ImageConfig } from '../../../src/api/engine/engine-json.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { directiveOf } from '../directives.ts'
+import { dockerfileError } from '../dockerfile-error.ts'
 import { readStages, sourcesOf, type FromNode, type ReadDockerfile } from '../dockerfile-stages.ts'
 import { expandWord } from '../expand-word.ts'
 import { globalArguments, type DescribedBuild, type GlobalArguments } from '../global-arguments.ts'
 import { parseDockerfile, type DockerfileNode, type ParsedDockerfile } from '../parse-dockerfile.ts'
 import { locationOf, type SourceLocation } from '../source-location.ts'
 import { baseIndexes, reachableStages, targetIndex } from '../stage-graph.ts'
-import { readCheckOptions, isRuleEnabled, withComments, type CheckOptions } from './check-options.ts'
 import type { Finding, Report } from './finding.ts'
 import { checkImageName, lintFrom, referenceProblem, type ReadPlatform } from './lint-from.ts'
 import { lintStage, type LintedStage, type StageLint } from './lint-stage.ts'
 import { lintCasing, lintNode, lintStageNames } from './lint-wording.ts'
-import { RULES, ruleUrl } from './rules.ts'
+import { RULES, ruleUrl, type RuleName } from './rules.ts'
 
 /** Limit on findings; further ones are left out. */
 const FINDINGS_MAX = 500
@@ -203,4 +203,52 @@ function errorLocation({ message }: ShoalError, node: DockerfileNode | undefined
   if (node !== undefined) return locationOf(node)
   const line = Number(/^dockerfile parse error on line (\d+):/.exec(message)?.[1] ?? 0)
   return line === 0 ? { ranges: [] } : locationOf({ line, endLine: line })
+}
+
+/** Options of `# check=`: which rules are skipped, which experimental ones run, and whether findings fail the build. */
+interface CheckOptions {
+  readonly skip: readonly string[]
+  readonly experimental: readonly string[]
+  readonly isError: boolean
+}
+
+/** Reads "skip=RuleA,RuleB;error=true" or "skip=all". @throws `bad-dockerfile` */
+function readCheckOptions(text: string): CheckOptions {
+  const options = { skip: [] as readonly string[], experimental: [] as readonly string[], isError: false }
+  for (const part of text.trim() === '' ? [] : text.split(';')) {
+    const [, key = '', value = ''] = /^(\w+)\s*=(.*)$/s.exec(part.trim()) ?? []
+    if (key === 'skip' || key === 'experimental') options[key] = knownNames(value)
+    else if (key === 'error' && /^(1|t|true|0|f|false)$/i.test(value.trim()))
+      options.isError = /^(1|t)/i.test(value.trim())
+    else throw dockerfileError(`failed to parse check options: invalid check option ${JSON.stringify(part.trim())}`)
+  }
+  return options
+}
+
+/** Unknown rule names are ignored rather than refused, since a newer BuildKit may have them. */
+function knownNames(list: string): readonly string[] {
+  const names = new Set(list.split(',').map(name => name.trim()))
+  return ['all', ...Object.keys(RULES)].filter(name => names.has(name))
+}
+
+/** The options for an instruction: a comment `# check=skip=…` before it adds to those of the file. */
+function withComments(options: CheckOptions, comments: readonly string[]): CheckOptions {
+  const own = comments.map(comment => /^check\s*=\s*(\S+)/i.exec(comment)?.[1]).find(value => value !== undefined)
+  if (own === undefined) return options
+  try {
+    const { skip, experimental } = readCheckOptions(own)
+    return {
+      ...options,
+      skip: [...options.skip, ...skip],
+      experimental: [...options.experimental, ...experimental],
+    }
+  } catch {
+    return options
+  }
+}
+
+function isRuleEnabled(rule: RuleName, { skip, experimental }: CheckOptions): boolean {
+  return 'isExperimental' in RULES[rule]
+    ? experimental.includes('all') || experimental.includes(rule)
+    : !skip.includes('all') && !skip.includes(rule)
 }

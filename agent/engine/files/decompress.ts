@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { KernelProcesses } from '../../kernel/kernel.ts'
-import { lookInto } from './look-into.ts'
+import { lookInto } from './peek-stream.ts'
 
 export const MAGIC_BYTES = 6
 /** Each piece of zlib's output is a round through libuv's pool; its default is 16 KiB. */

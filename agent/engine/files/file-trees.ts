@@ -5,17 +5,15 @@ import { lendsBody, type ChunkSender } from '../../../src/base/descriptors.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { diskFull } from '../../disk/durable-file.ts'
-import { removeSmall } from '../../disk/remove-small.ts'
-import { removeTree } from '../../disk/remove-tree.ts'
+import { removeSmall, removeTree } from '../../disk/remove-tree.ts'
 import { malformedImage } from '../image/malformed-image.ts'
 import { diskUsage, smallUsage } from '../snapshot/disk-usage.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
 import { nameOfLatin1, pathOf } from './file-name.ts'
-import { layerSelection } from './layer-selection.ts'
-import { lookInto } from './look-into.ts'
 import {
   graftArguments,
   layerArguments,
+  layerSelection,
   packArguments,
   pathForHelper,
   unpackArguments,
@@ -24,6 +22,7 @@ import {
   type LayerKind,
   type PackTreeOptions,
 } from './pack-arguments.ts'
+import { lookInto } from './peek-stream.ts'
 import { overlayChanges, type Change } from './overlay-changes.ts'
 import { packTree } from './pack-tree.ts'
 import type { FollowedTar, ListedFile, TreePrograms, UnpackReport } from './tree-programs.ts'

@@ -1,8 +1,8 @@
 import { ShoalError } from '../../../src/base/errors.ts'
+import type { TarHeader } from '../../../src/system/tar.ts'
 import { removeTree } from '../../disk/remove-tree.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
 import { pathOf } from './file-name.ts'
-import type { ReadHeader } from './read-header.ts'
 
 /**
  * Removes an existing file at the path of a tar entry. Never follows a link, and keeps mounts.
@@ -47,3 +47,6 @@ export async function makeRoom(
 function inTheWay(message: string): ShoalError {
   return new ShoalError('invalid-argument', 'file-in-the-way', message)
 }
+
+/** A header as tar-stream returns it. Its types omit that `linkname` is null for a link with an empty target. */
+export type ReadHeader = Omit<TarHeader, 'linkname'> & { readonly linkname: string | null }

@@ -1,7 +1,9 @@
 import type { IdMapping, IdRange } from '../../kernel/id-mapping.ts'
+import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
 import { pathOf } from './file-name.ts'
-import type { Selection } from './layer-selection.ts'
+import { isMountPointName, isOpaque, isWhiteout } from './overlay-changes.ts'
+import type { PackOptions } from './pack-tree.ts'
 import type { UnpackOptions } from './unpack-tar.ts'
 
 export interface PackTreeOptions {
@@ -125,4 +127,23 @@ function flagsOf({ writable, ids }: { readonly writable: boolean; readonly ids?:
 
 function mapText(mapping: IdMapping | undefined, kind: 'uids' | 'gids'): string {
   return (mapping?.[kind] ?? []).map(({ container, host, size }: IdRange) => `${container}:${host}:${size}`).join(',')
+}
+
+/** Files of a tree that a tar gets: all, or the changes in an overlay's upper directory in the format of a layer. */
+export type Selection = 'all' | 'layer' | 'layer-without-mount-points'
+
+/** Whiteouts and opaque directories of an overlay become the empty files that mark them in a layer's tar. */
+export function layerSelection(
+  selection: Selection,
+  mounts: Pick<KernelMounts, 'attribute'>,
+): Pick<PackOptions, 'decide' | 'extra'> {
+  if (selection === 'all') return {}
+  const withMountPoints = selection === 'layer'
+  return {
+    decide: file => {
+      if (isWhiteout(file)) return { emptyFile: `.wh.${file.parts.at(-1) ?? ''}` }
+      return withMountPoints || !isMountPointName(file) ? 'pack' : 'skip'
+    },
+    extra: directory => (isOpaque(directory, mounts) ? ['.wh..wh..opq'] : []),
+  }
 }

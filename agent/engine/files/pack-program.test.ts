@@ -9,8 +9,7 @@ import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
 import { rounds } from '../../../test/support/rounds.ts'
 import { ConfinedRoot } from './confined-root.ts'
 import { bytesOfName, isText, nameOf } from './file-name.ts'
-import { layerSelection, type Selection } from './layer-selection.ts'
-import { packArguments } from './pack-arguments.ts'
+import { layerSelection, packArguments, type Selection } from './pack-arguments.ts'
 import { packTree } from './pack-tree.ts'
 
 const SEEDS = rounds(20)

@@ -7,10 +7,9 @@ import { toHost, type Owner } from '../../kernel/id-mapping.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
 import { nameOf, pathOf } from './file-name.ts'
-import { makeRoom } from './make-room.ts'
+import { makeRoom, type ReadHeader } from './make-room.ts'
 import { OpenFolders } from './open-folders.ts'
 import { KEPT_ATTRIBUTE } from './pack-tree.ts'
-import type { ReadHeader } from './read-header.ts'
 import { refusal, unpackError } from './unpack-errors.ts'
 
 const S_IFCHR = 0o020000

@@ -1,14 +1,16 @@
-import { decodeMultiStream } from '@msgpack/msgpack'
+import { decodeMultiStream, encode, ExtData } from '@msgpack/msgpack'
 import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { systemRoots } from '../../../src/system/system-roots.ts'
 import { sendFailed } from './datagram-sink.ts'
-import { formatFluentdEvent } from './fluentd-event.ts'
 import type { FluentdPlan } from './fluentd-options.ts'
 import { LogConnection, type LogServerAddress } from './log-connection.ts'
 import type { LogMessage, LogSink } from './log-sink.ts'
 
 const CHUNK_LENGTH = 16
+
+/** Extension type of EventTime in the forward protocol: seconds and nanoseconds. */
+const EVENT_TIME = 0
 
 /** Connects to the server. `roots` are the certificate authorities for TLS. @throws `log-send-failed` */
 export async function openFluentd(plan: FluentdPlan, clock: Clock, roots = systemRoots): Promise<LogSink> {
@@ -103,4 +105,34 @@ async function awaitAck(answers: AsyncIterator<unknown>, chunk: string): Promise
   if (answer.done === true) throw sendFailed('the log server closed the connection without a confirmation')
   const { ack } = answer.value as { readonly ack?: unknown }
   if (ack !== chunk) throw sendFailed('the log server confirmed something else than what it was sent')
+}
+
+/**
+ * An event of Fluentd's forward protocol in "message mode": [tag, time, record, option], with dockerd's fields. `chunk`
+ * requests an acknowledgement with this id.
+ */
+export function formatFluentdEvent(plan: FluentdPlan, message: LogMessage, chunk?: string): Uint8Array {
+  const { stream, atNs, line, part } = message
+  const record = {
+    source: stream === 2 ? 'stderr' : 'stdout',
+    log: line.toString(),
+    ...plan.fields,
+    ...(part === undefined
+      ? {}
+      : {
+          partial_message: 'true',
+          partial_id: part.id,
+          partial_ordinal: String(part.ordinal),
+          partial_last: String(part.isLast),
+        }),
+  }
+  const time = plan.hasNanoseconds ? new ExtData(EVENT_TIME, eventTime(atNs)) : Number(atNs / 1_000_000_000n)
+  return encode([plan.tag, time, record, chunk === undefined ? {} : { chunk }])
+}
+
+function eventTime(atNs: bigint): Uint8Array {
+  const bytes = Buffer.alloc(8)
+  bytes.writeUInt32BE(Number(atNs / 1_000_000_000n), 0)
+  bytes.writeUInt32BE(Number(atNs % 1_000_000_000n), 4)
+  return bytes
 }

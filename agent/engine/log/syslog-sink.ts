@@ -1,11 +1,10 @@
 import { tlsOptions } from './log-tls.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import { datagramSink } from './datagram-sink.ts'
-import { connectionSink, LogConnection, type LogServerAddress } from './log-connection.ts'
+import { connectionSink, LogConnection, openUdp, type LogServerAddress } from './log-connection.ts'
 import type { LogMessage, LogSink } from './log-sink.ts'
 import { formatSyslog, type SyslogSender } from './syslog-message.ts'
 import type { SyslogPlan } from './syslog-options.ts'
-import { openUdp } from './udp-sink.ts'
 
 export interface SyslogSinkParts {
   readonly kernel: Kernel

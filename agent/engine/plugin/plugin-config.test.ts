@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PluginConfig } from '../../../src/api/engine/plugin-json.ts'
-import { checkRunnable, parsePluginConfig } from './plugin-config.ts'
-import { checkPrivileges, privilegesOf } from './plugin-privileges.ts'
+import { checkPrivileges, checkRunnable, parsePluginConfig, privilegesOf } from './plugin-config.ts'
 import { assign, settingsOf, stillSettable } from './plugin-settings.ts'
 
 const parse = (config: unknown): PluginConfig => parsePluginConfig(Buffer.from(JSON.stringify(config)))

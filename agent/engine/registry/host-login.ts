@@ -1,6 +1,5 @@
 import { parseChallenge, type AuthChallenge } from './auth-challenge.ts'
-import { followRedirects, isSameHost } from './follow-redirects.ts'
-import { smallText, type HttpConnections, type HttpReply } from './http-connections.ts'
+import { followRedirects, isSameHost, smallText, type HttpConnections, type HttpReply } from './http-connections.ts'
 import type { RegistryCredentials } from './registry-config.ts'
 import { CredentialsMissing, RegistryRefusal, refusalOf } from './registry-error.ts'
 

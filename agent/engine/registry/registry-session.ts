@@ -1,8 +1,15 @@
 import { STATUS_CODES } from 'node:http'
 import type { CheckTarget } from '../../../src/api/engine/build-request.ts'
-import { followRedirects, isSameHost } from './follow-redirects.ts'
+import {
+  discard,
+  followRedirects,
+  HttpConnections,
+  isSameHost,
+  smallText,
+  type HttpReply,
+  type HttpRequest,
+} from './http-connections.ts'
 import { HostLogin } from './host-login.ts'
-import { discard, HttpConnections, smallText, type HttpReply, type HttpRequest } from './http-connections.ts'
 import type { NameLookup } from './name-lookup.ts'
 import type { RegistryConfig, RegistryCredentials } from './registry-config.ts'
 import type { RegistryEndpoint } from './registry-endpoints.ts'

@@ -1,4 +1,4 @@
-import { isAtLeast } from '../../../src/base/version-order.ts'
+import { isAtLeast } from '../../../src/base/host-needs.ts'
 
 /** Converts CPU shares of cgroup v1 (2 to 262144) to a weight of v2 (1 to 10000). */
 export type CpuWeight = (shares: number) => number

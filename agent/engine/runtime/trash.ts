@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { removeSmall } from '../../disk/remove-small.ts'
+import { removeSmall } from '../../disk/remove-tree.ts'
 
 /**
  * Removes folders by renaming them, and deletes the files of larger ones in the background. Deleting the folders of

@@ -1,11 +1,11 @@
 import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { HostConfig } from '../../../src/api/engine/engine-json.ts'
+import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Random } from '../../../src/base/random.ts'
-import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { rootOf, toHost } from '../../kernel/id-mapping.ts'
-import type { Kernel } from '../../kernel/kernel.ts'
+import type { Kernel, KernelMounts } from '../../kernel/kernel.ts'
 import { completeHostConfig, validateCreate } from '../container/create/container-create.ts'
 import { withDefaults, type ContainerDefaults } from '../container/create/container-defaults.ts'
 import type { HostFacts } from '../container/create/host-facts.ts'
@@ -16,13 +16,12 @@ import type { MappedFolders } from '../files/mapped-folders.ts'
 import { AttachStream } from '../runtime/attach-stream.ts'
 import { RuntimeFailed, type Launched, type Launcher } from '../runtime/launcher.ts'
 import type { ExitStatus } from '../runtime/monitor-process.ts'
-import { buildSpec } from '../runtime/oci-spec.ts'
+import { buildSpec, type OciMount } from '../runtime/oci-spec.ts'
 import { makeDirectoryInRoot } from '../runtime/path-in-root.ts'
 import type { Snapshotter } from '../snapshot/snapshotter.ts'
-import { MountStubs } from './mount-stubs.ts'
-import { ociMounts } from './step-mounts.ts'
+import { modeAt, MountStubs } from './mount-stubs.ts'
 import type { StepNetwork, StepNetworks } from './step-networks.ts'
-import type { EndedStep, StepRequest } from './step-request.ts'
+import type { EndedStep, StepMount, StepRequest } from './step-request.ts'
 
 /** The prefix of step ids. Container ids are hexadecimal, so the two cannot collide. */
 const ID_PREFIX = 'step'
@@ -192,4 +191,28 @@ export class StepExecutor {
       userns?.close()
     }
   }
+}
+
+/** Converts a step's mounts to OCI mounts. If several have the same target, the last one wins. */
+function ociMounts(
+  mounts: readonly StepMount[],
+  rootfs: string,
+  kernel: Pick<KernelMounts, 'restrictions'>,
+): readonly OciMount[] {
+  const byTarget = new Map(mounts.map(mount => [mount.target, mount]))
+  return [...byTarget.values()].map(({ target: destination, source, readOnly, sizeBytes }) => {
+    const access = readOnly ? ['ro'] : []
+    if (source === undefined) {
+      const size = sizeBytes === undefined ? [] : [`size=${sizeBytes}`]
+      return {
+        destination,
+        type: 'tmpfs',
+        source: 'tmpfs',
+        options: ['nosuid', ...access, ...size, `mode=${(modeAt(rootfs, destination) ?? 0o1777).toString(8)}`],
+      }
+    }
+    // crun remounts binds with the given options only (D-343).
+    const options = ['bind', 'private', ...new Set([...kernel.restrictions(source), ...access])]
+    return { destination, type: 'bind', source, options }
+  })
 }

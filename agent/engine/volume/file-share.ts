@@ -1,8 +1,9 @@
+import { promises as dns, type LookupAddress } from 'node:dns'
 import { isIP } from 'node:net'
-import { ShoalError } from '../../../src/base/errors.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
 import { splitMountOptions } from '../../kernel/mount-options.ts'
-import type { ServerNames } from './server-names.ts'
 import type { VolumeOptions } from './volume-driver.ts'
 
 /** A folder on a file server, as the options of a local volume name it. */
@@ -73,4 +74,25 @@ async function lookUp(share: FileShare, names: ServerNames, clock: Clock): Promi
     `error resolving passed in network volume address: lookup ${share.server}: ${reason} (${shareText(share)}: ` +
       `${advice}, or give the server's address)`,
   )
+}
+
+type Lookup = (name: string) => Promise<readonly LookupAddress[]>
+
+/**
+ * Resolves names of file servers with the host's resolver. Volumes of one server share a query, and a query that hangs
+ * does not queue those for other servers. libuv gives lookups at most half of its threads.
+ */
+export class ServerNames {
+  readonly #lookup: Lookup
+  readonly #pending = new Map<string, Promise<readonly LookupAddress[]>>()
+
+  constructor(lookup: Lookup = name => dns.lookup(name, { all: true })) {
+    this.#lookup = lookup
+  }
+
+  all(name: string, signal: AbortSignal): Promise<readonly LookupAddress[]> {
+    const query = this.#pending.get(name) ?? this.#lookup(name).finally(() => this.#pending.delete(name))
+    this.#pending.set(name, query)
+    return abortable(query, signal)
+  }
 }

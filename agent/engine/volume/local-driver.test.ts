@@ -4,8 +4,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { FakeMounts } from '../../kernel/fake-kernel.ts'
 import { splitMountOptions, withoutPasswords } from '../../kernel/mount-options.ts'
-import { ServerNames } from './server-names.ts'
-import { LOOKUP_MS } from './file-share.ts'
+import { LOOKUP_MS, ServerNames } from './file-share.ts'
 import { LocalDriver } from './local-driver.ts'
 
 const NFS = { type: 'nfs', device: ':/srv/data', o: 'addr=nas' }

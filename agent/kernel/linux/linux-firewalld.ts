@@ -1,6 +1,6 @@
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { runProgram } from '../../../src/system/run-program.ts'
-import type { Firewalld } from '../firewalld.ts'
+import type { Firewalld } from '../host-firewalls.ts'
 
 /** A reload takes seconds on a small machine. */
 const TIMEOUT_MS = 60_000

@@ -1,5 +1,5 @@
 import { closeSync, readFileSync } from 'node:fs'
-import type { LegacyFilter, LegacyRule, LegacyTables } from '../legacy-tables.ts'
+import type { LegacyFilter, LegacyRule, LegacyTables } from '../host-firewalls.ts'
 import type { NetworkLibc } from './network-libc.ts'
 
 const SOCK_RAW = 3

@@ -11,8 +11,7 @@ import { howToInstall, isHostProgram } from '../host-programs.ts'
 import type { DatagramSender, HeldPath, KernelProcesses, RunOptions, RunResult, SpawnedMonitor } from '../kernel.ts'
 import { connectDatagram } from './datagram-sender.ts'
 import { errnoError, type Libc } from './libc.ts'
-import { raisePriority } from './raise-priority.ts'
-import { preferShortTurns } from './short-turns.ts'
+import { preferShortTurns, raisePriority } from './cpu-scheduling.ts'
 
 const OUTPUT_BUFFER_BYTES = 1 << 18
 const AF_UNIX = 1

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { test } from 'node:test'
 import { loadLibc } from './libc.ts'
-import { preferShortTurns } from './short-turns.ts'
+import { preferShortTurns } from './cpu-scheduling.ts'
 
 const BYTES = 48
 const RUNTIME_AT = 24

@@ -1,5 +1,5 @@
 import { Mutex } from '../../../src/base/async/mutex.ts'
-import type { Firewalld } from '../../kernel/firewalld.ts'
+import type { Firewalld } from '../../kernel/host-firewalls.ts'
 
 const ZONE = 'shoal'
 /** Each policy accepts traffic forwarded from its first zone to its second. The engine's own tables still filter it. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { LegacyRule } from '../../kernel/legacy-tables.ts'
+import type { LegacyRule } from '../../kernel/host-firewalls.ts'
 import { dropsForwarded, legacyWarnings } from './legacy-firewall.ts'
 
 function rule(

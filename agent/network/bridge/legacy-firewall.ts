@@ -1,4 +1,4 @@
-import type { LegacyFilter, LegacyInterface, LegacyRule, LegacyTables } from '../../kernel/legacy-tables.ts'
+import type { LegacyFilter, LegacyInterface, LegacyRule, LegacyTables } from '../../kernel/host-firewalls.ts'
 import { USER_CHAIN } from './forward-chains.ts'
 
 const COMMANDS = { 4: 'iptables-legacy', 6: 'ip6tables-legacy' } as const

@@ -4,7 +4,7 @@ import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { LinkInfo, LinkOperation } from '../../kernel/links.ts'
 import { changeLinks, overlayLinks } from '../overlay/overlay-links.ts'
 import { compareLinks, type LinkState } from './compare-links.ts'
-import { compareRules } from './compare-rules.ts'
+import { compareRules } from './kernel-rules.ts'
 import { linkFaults, staleServices, ruleFaults } from './overlay-faults.ts'
 
 const TABLE: OverlayTable = {

@@ -18,15 +18,13 @@ import type { ContainerAttachments } from '../container-attachments.ts'
 import { vxlanPortOf } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import type { Overlays } from '../overlay/overlays.ts'
-import { containerFaults } from './container-faults.ts'
+import { containerFaults, hostFaults, sandboxFaults } from './kernel-faults.ts'
 import { findDrops } from './find-drops.ts'
-import { hostFaults } from './host-faults.ts'
 import { KernelRules } from './kernel-rules.ts'
 import { hostsUp, networkPaths } from './network-paths.ts'
 import { staleServices, tableFault } from './overlay-faults.ts'
 import { nameFaults } from './probe-names.ts'
 import { probePort } from './probe-ports.ts'
-import { sandboxFaults } from './sandbox-faults.ts'
 
 const MANAGER_PORT = 2377
 /** Time for changes in the managers' tables to reach this node. */

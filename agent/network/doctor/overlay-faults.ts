@@ -5,7 +5,7 @@ import { macOf } from '../addresses/mac-address.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
 import { SANDBOX_BRIDGE } from '../overlay/load-balancing-rules.ts'
 import type { LinkDifference } from './compare-links.ts'
-import type { RuleDifference } from './compare-rules.ts'
+import type { RuleDifference } from './kernel-rules.ts'
 
 /** The daemon repairs its networks at start, and tasks keep running. */
 export const RESTART_REMEDY = 'restart its daemon, which sets this right (systemctl restart shoal); containers go on'

@@ -1,14 +1,13 @@
 import type { EncryptionPeer, HostEncryption, OverlayTable } from '../../../src/api/engine/overlay.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { Clock, Timer } from '../../../src/base/clock.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
-import { TaskGroup } from '../../../src/base/async/task-group.ts'
-import type { NetworkKernel } from '../../kernel/network-kernel.ts'
-import { Mutex } from '../../../src/base/async/mutex.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
+import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { mtuOf, VXLAN_BYTES } from '../overlay/overlay-links.ts'
-import { chooseGeneration, hasLiveSession } from './choose-key.ts'
 import { firstKeys, newestOf, renewKeys, withOtherPort, type OwnKey, type OwnKeys } from './own-keys.ts'
 import { TunnelDevices } from './tunnel-devices.ts'
 
@@ -18,6 +17,9 @@ const QUIET_MS = 10_000
 /** Time for other hosts to switch to a new key. */
 const OVERLAP_MS = 60_000
 const RECORD = 'keys'
+
+/** Lifetime of a WireGuard session without a new handshake. Keepalives renew it earlier. */
+const SESSION_MS = 180_000
 
 /**
  * Encrypts overlay traffic between hosts with WireGuard. Each host generates its own keys, and the managers distribute
@@ -238,4 +240,28 @@ export class EncryptedUnderlay implements AsyncDisposable {
     this.#own = own
     this.#files.write(RECORD, own)
   }
+}
+
+/** A key of this host that a peer can be reached with. */
+export interface PeerKey {
+  readonly generation: number
+  /** 0: never. */
+  readonly lastHandshakeMs: number
+}
+
+function hasLiveSession(key: PeerKey, nowMs: number): boolean {
+  return nowMs - key.lastHandshakeMs < SESSION_MS
+}
+
+/**
+ * Chooses the key generation for sending to a peer: the newest one with a live session in both directions. Without any,
+ * the current generation stays, or the newest that both hosts have.
+ */
+function chooseGeneration(keys: readonly PeerKey[], current: number | undefined, nowMs: number): number | undefined {
+  const newest = (some: readonly PeerKey[]): number | undefined =>
+    some.length === 0 ? undefined : Math.max(...some.map(key => key.generation))
+  return (
+    newest(keys.filter(key => hasLiveSession(key, nowMs))) ??
+    (keys.some(key => key.generation === current) ? current : newest(keys))
+  )
 }

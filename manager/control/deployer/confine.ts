@@ -11,9 +11,9 @@ import type { ObjectKind, StoreTx, StoreView } from '../../store/object-store.ts
 import { isBackupSecret, serviceFaults } from './check-service.ts'
 import { Ownership, type Labelled } from './ownership.ts'
 import { CONFIG_FIELDS, NETWORK_FIELDS, refusedFields, SECRET_FIELDS, SERVICE_FIELDS } from './spec-fields.ts'
-import { refuseExtendedName } from './stack-names.ts'
 
 const FIELDS = { service: SERVICE_FIELDS, network: NETWORK_FIELDS, secret: SECRET_FIELDS, config: CONFIG_FIELDS }
+
 type Kind = keyof typeof FIELDS
 const FAULTS_SHOWN = 20
 const REMEDY = 'Change the file, or move such services to a stack that an admin deploys.'
@@ -119,4 +119,22 @@ function faultsOf(
 function isOnlyScaled(before: Service | undefined, after: Service): boolean {
   const plain = ({ spec }: Service): unknown => ({ ...spec, replicated: {}, task: { ...spec?.task, forceUpdate: 0 } })
   return before !== undefined && isDeepStrictEqual(plain(before), plain(after))
+}
+
+/**
+ * Refuses a new stack `shop_eu` while `shop` has a deployer: that deployer may have made the volume `shop_eu_data`.
+ * @throws ShoalError `name-conflict`
+ */
+function refuseExtendedName(tx: StoreTx, spec: ServiceSpec | undefined): void {
+  const stack = stackOf(spec?.annotations)
+  if (stack?.includes('_') !== true || tx.get('stack', stack) !== undefined) return
+  if (tx.list('service').some(service => stackOf(service.spec?.annotations) === stack)) return
+  for (const { who, stacks: scope } of tx.hooks.flatMap(each => each.deployers?.(tx) ?? [])) {
+    const shorter = scope.find(name => stack.startsWith(`${name}_`))
+    if (shorter === undefined || isInScope(scope, stack)) continue
+    const message =
+      `the names of the stack ${stack} would begin with ${shorter}_, and ${who} may use such names for the stack ` +
+      `${shorter}; choose another name, such as ${stack.replaceAll('_', '-')}`
+    throw new ShoalError('already-exists', 'name-conflict', message)
+  }
 }

@@ -1,5 +1,5 @@
 /** A decision for each field of the specs that a deployer can send. A field without one is refused. */
-import { ISOLATION_OPTION } from '../../../src/api/swarm/labels/isolation.ts'
+import { ISOLATION_OPTION } from '../../../src/api/swarm/labels/network-labels.ts'
 
 /**
  * The rule for one field. `allowed` fields that name other objects are checked in check-service.ts. A function returns

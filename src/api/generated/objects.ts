@@ -331,7 +331,7 @@ export interface LastGood {
  */
 export interface RouteTimes {
   readonly sinceMs: number
-  /** those that it got later, by the keys of src/api/swarm/http/route-times.ts */
+  /** those that it got later, by the keys of src/api/swarm/http/route-conflicts.ts */
   readonly laterMs: Readonly<Record<string, number>>
 }
 

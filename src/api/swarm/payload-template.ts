@@ -1,6 +1,6 @@
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { bytesOfText, textOfBytes } from '../../base/go-template/byte-text.ts'
-import { CallFailure } from '../../base/go-template/failures.ts'
+import { CallFailure } from '../../base/go-template/errors-and-limits.ts'
 import type { TemplateFunction, TemplateFunctions } from '../../base/go-template/functions.ts'
 import type { ConfigSpec, SecretSpec } from '../generated/specs.ts'
 import { expandTemplate, sampleContext, type TemplateContext } from './template.ts'

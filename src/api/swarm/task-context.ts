@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { TemplateBudget } from '../../base/go-template/limits.ts'
+import { TemplateBudget } from '../../base/go-template/errors-and-limits.ts'
 import type { Node, Task } from '../generated/objects.ts'
 import { originOf } from './one-off.ts'
 import { expandTemplate, templateContext, type TemplateContext } from './template.ts'

@@ -1,5 +1,5 @@
 import type { TemplateFunctions } from '../../base/go-template/functions.ts'
-import { TemplateBudget } from '../../base/go-template/limits.ts'
+import { TemplateBudget } from '../../base/go-template/errors-and-limits.ts'
 import { GoTemplate } from '../../base/go-template/template.ts'
 import { GoStruct, textMap } from '../../base/go-template/value.ts'
 

@@ -1,5 +1,5 @@
 import { byteLength, sliceBytes } from './byte-text.ts'
-import { CallFailure } from './failures.ts'
+import { CallFailure } from './errors-and-limits.ts'
 import type { TemplateFunctions } from './functions.ts'
 import { showValue } from './print.ts'
 import { ANY, GoList, GoMap, jsonOf, textList, typeOf, type Value } from './value.ts'

@@ -1,11 +1,9 @@
 import { byteLength } from './byte-text.ts'
-import { CallFailure, templateFailure, type FailureCode } from './failures.ts'
+import { CallFailure, templateFailure, type FailureCode, type TemplateBudget } from './errors-and-limits.ts'
 import type { ParameterType, TemplateFunction, TemplateFunctions } from './functions.ts'
-import type { TemplateBudget } from './limits.ts'
-import type { Call, Command, Operand, Pipeline } from './nodes.ts'
+import { showNode, type Call, type Command, type Operand, type Pipeline } from './nodes.ts'
 import type { Definitions } from './parser.ts'
 import { quoteText } from './quote.ts'
-import { showNode } from './show-node.ts'
 import { ANY, GoMap, GoStruct, isTrue, typeOf, type Methods, type Value } from './value.ts'
 
 export interface Execution {

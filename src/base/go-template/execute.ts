@@ -1,5 +1,5 @@
 import { Evaluator, type Execution } from './evaluate.ts'
-import { TooCostly } from './limits.ts'
+import { TooCostly } from './errors-and-limits.ts'
 import type { Call, Choice, Pipeline, Statement } from './nodes.ts'
 import { showValue } from './print.ts'
 import { quoteText } from './quote.ts'

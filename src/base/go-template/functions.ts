@@ -1,8 +1,17 @@
-import { byteLength, sliceBytes } from './byte-text.ts'
-import { escapeHtml, escapeJs, escapeQuery } from './escape.ts'
-import { CallFailure } from './failures.ts'
+import { byteLength, bytesOfText, sliceBytes } from './byte-text.ts'
+import { CallFailure } from './errors-and-limits.ts'
 import { printValues, printWithFormat, showValue } from './print.ts'
+import { isPrintable } from './quote.ts'
 import { ANY, GoList, GoMap, isTrue, lengthOf, typeOf, type Value } from './value.ts'
+
+const HTML_ESCAPES: Readonly<Record<string, string>> = {
+  '\0': '\ufffd',
+  '"': '&#34;',
+  "'": '&#39;',
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+}
 
 export type ParameterType = 'string' | 'int' | typeof ANY
 
@@ -129,4 +138,28 @@ function compare(a: Value, b: Value): number {
 
 function incompatible(a: Value, b: Value): CallFailure {
   return new CallFailure(`incompatible types for comparison: ${typeOf(a)} and ${typeOf(b)}`)
+}
+
+/** Escapes text for HTML. */
+function escapeHtml(text: string): string {
+  return text.replace(/[\0"'&<>]/g, character => HTML_ESCAPES[character] ?? character)
+}
+
+/** Escapes text for a JavaScript string literal. */
+function escapeJs(text: string): string {
+  return text.replace(/[\0-\x1f\\'"<>&=]|[^\0-\x7f]/gu, character => {
+    if (/[\\'"]/.test(character)) return `\\${character}`
+    if (character > '\x7f' && isPrintable(character)) return character
+    return `\\u${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
+  })
+}
+
+/** Escapes text for a query parameter of a URL. */
+function escapeQuery(text: string): string {
+  const bytes = Array.from(bytesOfText(text), byte => {
+    const character = String.fromCharCode(byte)
+    if (/[\w.~-]/.test(character)) return character
+    return character === ' ' ? '+' : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
+  })
+  return bytes.join('')
 }

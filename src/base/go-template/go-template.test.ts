@@ -5,7 +5,7 @@ import { expandTemplate, templateContext } from '../../api/swarm/template.ts'
 import { messageOf } from '../errors.ts'
 import { bytesOfText, textOfBytes } from './byte-text.ts'
 import { DOCKER_FUNCTIONS } from './docker-functions.ts'
-import { TemplateBudget } from './limits.ts'
+import { TemplateBudget } from './errors-and-limits.ts'
 import { GoTemplate } from './template.ts'
 import { ANY, GoMap, textList, textMap, valueOfJson } from './value.ts'
 

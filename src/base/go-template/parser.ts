@@ -1,5 +1,4 @@
-import { templateFailure } from './failures.ts'
-import { TooCostly, type TemplateBudget } from './limits.ts'
+import { templateFailure, TooCostly, type TemplateBudget } from './errors-and-limits.ts'
 import type { Choice, Statement } from './nodes.ts'
 import { PipelineParser } from './pipeline-parser.ts'
 import { quoteText } from './quote.ts'

@@ -1,6 +1,6 @@
 import { Executor } from './execute.ts'
 import { BUILTINS, type TemplateFunctions } from './functions.ts'
-import { TemplateBudget } from './limits.ts'
+import { TemplateBudget } from './errors-and-limits.ts'
 import { parse, type Definitions } from './parser.ts'
 import type { Value } from './value.ts'
 

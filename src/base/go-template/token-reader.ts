@@ -1,4 +1,4 @@
-import { templateFailure } from './failures.ts'
+import { templateFailure } from './errors-and-limits.ts'
 import { showToken, tokenize, type Token } from './tokens.ts'
 
 /** Nesting limit for parentheses and actions. */

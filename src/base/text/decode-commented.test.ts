@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decodeCommented } from './decode-commented.ts'
+import { decodeCommented } from './decode-text.ts'
 
 test('comments may have another encoding, other lines may not', () => {
   const comment = Buffer.from('# f\u00fcr alle\nRUN true # \u00e9\n', 'latin1')

@@ -22,3 +22,10 @@ export function printableLine(text: string): string {
 export function plainOutput(text: string): string {
   return printableLine(text.replace(SEQUENCE, '')).trim()
 }
+
+/** A message without the confidential values that it may quote. */
+export function maskValues(message: string, values: ReadonlySet<string> | undefined): string {
+  if (values === undefined || values.size === 0) return message
+  const longestFirst = [...values].sort((a, b) => b.length - a.length)
+  return longestFirst.reduce((text, value) => text.replaceAll(value, '(decrypted)'), message)
+}

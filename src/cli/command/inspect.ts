@@ -2,6 +2,7 @@ import { messageOf, ShoalError } from '../../base/errors.ts'
 import { print, type CliContext } from '../cli-context.ts'
 import { renderObjects } from '../output/format.ts'
 import { text, toggle } from './flag.ts'
+import { forEach } from './for-each.ts'
 import { badUsage } from './parse.ts'
 
 /** Flags of `inspect` commands that also print a readable summary. */
@@ -28,4 +29,24 @@ export async function inspectPretty<T>(
   else for (const object of objects) print(context, await act.describe(object))
   context.signal.throwIfAborted()
   if (missing.length > 0) throw new ShoalError('not-found', 'some-failed', missing.join('\n'))
+}
+
+/**
+ * Prints the objects with these names: a list in JSON, or each with a template.
+ * @throws ShoalError `some-failed` for missing objects, `bad-format`
+ */
+export async function inspectEach(
+  context: CliContext,
+  names: readonly string[],
+  format: string | undefined,
+  get: (name: string) => Promise<unknown>,
+): Promise<void> {
+  const found: unknown[] = []
+  const all = forEach(context, names, async name => {
+    found.push(await get(name))
+    return undefined
+  })
+  await all.finally(() => {
+    if (!context.signal.aborted) print(context, renderObjects(found, format))
+  })
 }

@@ -6,7 +6,7 @@ import { TABLE } from '../command-table.ts'
 import { command, type Entry, type Input } from './command.ts'
 import { findCommand } from './find-command.ts'
 import { text, toggle, type Flags } from './flag.ts'
-import { firstWords, rootHelp, subcommandHelp } from './root-help.ts'
+import { firstWords, rootHelp, subcommandHelp } from './help.ts'
 import { groupRows, runCommandLine } from './run-command-line.ts'
 
 class Text extends Writable {

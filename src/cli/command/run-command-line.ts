@@ -1,11 +1,9 @@
-import type { CliContext } from '../cli-context.ts'
-import { print } from '../cli-context.ts'
+import { print, type CliContext } from '../cli-context.ts'
 import type { Command, Entry, Table } from './command.ts'
 import { findCommand } from './find-command.ts'
-import { commandHelp, usageOf } from './help.ts'
+import { commandHelp, rootHelp, subcommandHelp, usageOf } from './help.ts'
 import { badUsage, parseInput } from './parse.ts'
 import { toggle } from './flag.ts'
-import { rootHelp, subcommandHelp } from './root-help.ts'
 import { reportUsage } from './report-usage.ts'
 
 const HELP = { help: toggle('Print usage', { short: 'h', isHidden: true }) }

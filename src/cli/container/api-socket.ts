@@ -4,7 +4,7 @@ import { badUsage } from '../command/parse.ts'
 import { resolveEndpoint } from '../../client/resolve-endpoint.ts'
 import { credentialStore } from '../registry/pull-image.ts'
 import type { CreateBody } from './create-body.ts'
-import type { ContainerPath } from './path-of.ts'
+import type { ContainerPath } from './container-path.ts'
 
 /** Default paths of the API socket and of registry credentials in a container. */
 const SOCKET = '/var/run/docker.sock'

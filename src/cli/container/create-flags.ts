@@ -1,6 +1,6 @@
 import { integer, size, text, texts, toggle } from '../command/flag.ts'
 import { DEVICE_FLAGS } from './devices.ts'
-import { LIFECYCLE_FLAGS } from './life.ts'
+import { LIFECYCLE_FLAGS } from './lifecycle.ts'
 import { NETWORK_FLAGS } from './networks.ts'
 import { PORT_FLAGS } from './ports.ts'
 import { FIXED_RESOURCE_FLAGS, RESOURCE_FLAGS } from './resources.ts'

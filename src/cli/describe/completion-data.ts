@@ -1,4 +1,4 @@
-import { firstWords } from '../command/root-help.ts'
+import { firstWords } from '../command/help.ts'
 import { groupRows } from '../command/run-command-line.ts'
 import type { Table } from '../command/command.ts'
 import { describeFlags, type DescribedCommand, type DescribedFlag } from './described.ts'

@@ -1,5 +1,5 @@
 import type { Table } from '../command/command.ts'
-import { firstWords } from '../command/root-help.ts'
+import { firstWords } from '../command/help.ts'
 import { describeFlags, type DescribedCommand, type DescribedFlag } from './described.ts'
 
 /** Man pages by file name: `shoal.1`, and one for each command. */

@@ -1,7 +1,7 @@
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { DOCKER_FUNCTIONS } from '../../base/go-template/docker-functions.ts'
 import type { TemplateFunctions } from '../../base/go-template/functions.ts'
-import { TemplateBudget } from '../../base/go-template/limits.ts'
+import { TemplateBudget } from '../../base/go-template/errors-and-limits.ts'
 import { GoTemplate } from '../../base/go-template/template.ts'
 import { valueOfJson, type Value } from '../../base/go-template/value.ts'
 

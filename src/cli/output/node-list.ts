@@ -1,4 +1,4 @@
-import { DISK_FULL, DISK_NEARLY_FULL } from '../../api/engine/node-status.ts'
+import { DISK_FULL, DISK_NEARLY_FULL } from '../../api/swarm/node-disk.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { compareNatural } from './human.ts'
 import type { Listing } from './list.ts'

@@ -1,7 +1,7 @@
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { faultAt, type Scope } from '../../compose/convert/scope.ts'
-import type { BuildModel } from '../../compose/model-build.ts'
+import type { BuildModel } from '../../compose/model-service.ts'
 import type { BuildFlags } from '../build/build-flags.ts'
 import { isAddress } from '../build/context-kinds.ts'
 

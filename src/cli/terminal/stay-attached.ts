@@ -2,10 +2,10 @@ import type { Readable } from 'node:stream'
 import type { ContainerWaitResponse } from '../../api/engine/engine-json.ts'
 import { createLatch } from '../../base/async/latch.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import type { ContainerPath } from '../container/path-of.ts'
+import type { ContainerPath } from '../container/container-path.ts'
 import { readUserSettings } from '../container/user-settings.ts'
 import { forwardSignals } from './signals.ts'
-import { detachKeysOf, relayStdio, type RelayOptions } from './talk.ts'
+import { detachKeysOf, relayStdio, type RelayOptions } from './relay-stdio.ts'
 import { forwardResizes, windowSize } from './window.ts'
 
 export interface AttachOptions extends RelayOptions {

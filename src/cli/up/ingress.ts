@@ -1,7 +1,7 @@
 /** How deployed services are reached: `--host`, the HTTP ingress, certificates and the printed URLs. */
 import type { IngressStatus, IngressRoute } from '../../features/ingress/model.ts'
 import type { EndpointPortConfig, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
+import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Endpoint } from '../../client/endpoint.ts'
@@ -15,7 +15,7 @@ import { ask } from '../ask.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
 import { authorityLabels } from '../swarm/http-settings.ts'
-import { readSwarm, updateSwarm } from '../swarm/read-swarm.ts'
+import { readSwarm, updateSwarm } from '../swarm/swarm-api.ts'
 import type { ClosedPorts } from './await-addresses.ts'
 import { isInteractive } from './check-plan.ts'
 

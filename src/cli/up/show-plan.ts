@@ -2,7 +2,7 @@
 import type { StackChange, StackFieldChange, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
-import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
+import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
 import { HOLD_MS } from '../../api/swarm/http/held-requests.ts'
 import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../api/swarm/stack.ts'
 import { HOST_LABEL } from '../../features/removed-services/model.ts'

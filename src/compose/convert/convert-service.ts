@@ -1,22 +1,31 @@
 import type { HealthConfig } from '../../api/engine/engine-json.ts'
+import { withTag } from '../../api/engine/image-reference.ts'
 import type { ContainerSpec, EndpointSpec, Privileges, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
+import { DEPENDS_ON_LABEL } from '../../api/swarm/labels/depends-on.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
-import type { HealthcheckModel, ServiceModel } from '../model-service.ts'
-import { effectiveCapabilities } from './capabilities.ts'
+import { ALL_CAPABILITIES, capabilityName } from '../capability-name.ts'
+import { HTTP_KEY, httpLabels, type HttpLabel, secretOf } from '../http-labels.ts'
+import type { TextMap } from '../model-parts.ts'
+import type { DependencyModel, HealthcheckModel, ServiceModel } from '../model-service.ts'
 import { convertMode, convertPlacement, convertResources, convertRestart, convertRollout } from './convert-deploy.ts'
 import { configReferences, secretReferences } from './convert-files.ts'
 import { aliasesOf, convertHost } from './convert-host.ts'
-import { convertHttp } from './convert-http.ts'
 import { convertMounts } from './convert-mounts.ts'
 import { convertAttachments, hasNetworkMode } from './convert-networks.ts'
 import { publishedPorts } from './convert-ports.ts'
 import { decryptedLabel } from './decrypted-fields.ts'
-import { dependsOnLabel } from './depends-on.ts'
 import { faultAt, nameOf, withNamespace, type Scope } from './scope.ts'
-import { withTag } from '../../api/engine/image-reference.ts'
 
 /** Label with the image name from the file, while the spec has the digest. */
 export const IMAGE_LABEL = STACK_IMAGE_LABEL
+
+const CONDITIONS: Readonly<Record<DependencyModel['condition'], string>> = {
+  service_started: 'started',
+  service_healthy: 'healthy',
+  service_completed_successfully: 'completed',
+}
 
 /**
  * Converts a service exactly as the docker CLI does, including empty objects. Managers replace tasks whose spec
@@ -150,4 +159,68 @@ function endpointSpec({ deploy, ports }: ServiceModel): EndpointSpec {
     Mode: deploy?.endpoint_mode?.toLowerCase(),
     Ports: published.length === 0 ? undefined : published,
   }
+}
+
+/**
+ * Normalizes capabilities: full names, without duplicates, sorted. ALL includes the others. A capability that is both
+ * added and dropped is added, as in the docker CLI.
+ */
+function effectiveCapabilities(
+  add: readonly string[] = [],
+  drop: readonly string[] = [],
+): { readonly add: readonly string[] | undefined; readonly drop: readonly string[] | undefined } {
+  const added = fullNames(add)
+  const dropped = fullNames(drop).filter(name => !added.includes(name))
+  return { add: added.length === 0 ? undefined : added, drop: dropped.length === 0 ? undefined : dropped }
+}
+
+function fullNames(names: readonly string[]): readonly string[] {
+  const full = names.map(capabilityName)
+  return full.includes(ALL_CAPABILITIES) ? [ALL_CAPABILITIES] : [...new Set(full)].sort()
+}
+
+/** Encodes `depends_on` as a label, such as "db:healthy,migrate:completed,cache:started:optional". */
+function dependsOnLabel(dependencies: ServiceModel['depends_on']): Readonly<Record<string, string>> {
+  const entries = Object.entries(dependencies ?? {})
+  if (entries.length === 0) return {}
+  const words = entries.map(([name, { condition, required, restart }]) =>
+    [
+      name,
+      CONDITIONS[condition],
+      ...(required === false ? ['optional'] : []),
+      ...(restart === true ? ['restart'] : []),
+    ].join(':'),
+  )
+  return { [DEPENDS_ON_LABEL]: words.join(',') }
+}
+
+/**
+ * Converts `x-shoal-http` to labels. Validates them as the managers will, so that errors can name the position in the
+ * file.
+ * @throws ShoalError `bad-stack-file` with position and key
+ */
+function convertHttp(scope: Scope, name: string, service: ServiceModel): TextMap {
+  if (service[HTTP_KEY] === undefined) return {}
+  const own = httpLabels(service[HTTP_KEY])
+  if (own.length === 0) throw faultAt(scope, ['services', name, HTTP_KEY], 'the key host is missing')
+  const labels = Object.fromEntries(own.map(label => [label.name, withSecretName(scope, label)]))
+  const ports = (service.ports ?? [])
+    .filter(({ protocol = 'tcp', mode }) => protocol.toLowerCase() === 'tcp' && mode?.toLowerCase() !== 'host')
+    .flatMap(({ target }) => target ?? [])
+  const read = orReason(() => readHttpRoutes({ ...service.deploy?.labels, ...labels }, { ports }))
+  // Unsupported labels are left to the managers, who allow those that the service has already.
+  if (typeof read !== 'string') return labels
+  const wrong = own.find(label => read.startsWith(`label ${label.name}: `))
+  const reason =
+    wrong === undefined
+      ? read.replace(/^label shoal\.http\.([\w.-]+) is missing/, 'the key $1 is missing')
+      : read.slice(`label ${wrong.name}: `.length)
+  throw faultAt(scope, ['services', name, ...(wrong?.path ?? [HTTP_KEY])], reason)
+}
+
+/** In `auth`, `tls` and `verify`, `secret:NAME` means the file's secret of that name, and else the cluster's. */
+function withSecretName(scope: Scope, label: HttpLabel): string {
+  const key = secretOf(label)
+  const { secrets } = scope.model
+  return key !== undefined && Object.hasOwn(secrets, key) ? `secret:${nameOf(scope, key, secrets[key])}` : label.value
 }

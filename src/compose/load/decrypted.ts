@@ -1,5 +1,5 @@
 import { decodeText } from '../../base/text/decode-text.ts'
-import { maskValues } from '../../base/text/mask-values.ts'
+import { maskValues } from '../../base/text/printable.ts'
 import type { KeyPath } from '../model.ts'
 import { isSops, leavesOf, type SopsDocument } from '../sops/sops-document.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'

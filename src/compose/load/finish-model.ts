@@ -1,19 +1,20 @@
 import { HTTP_KEY, httpLabels } from '../http-labels.ts'
-import type { Named } from '../model-parts.ts'
-import type { ServiceModel } from '../model-service.ts'
+import type { Named, Texts } from '../model-parts.ts'
+import type { DependencyModel, ServiceModel } from '../model-service.ts'
 import type { KeyPath } from '../model.ts'
 import { tooLarge } from './budget.ts'
+import { dotEnvText, sizeOfEnvText } from './env-text.ts'
 import { serviceEnvironment, type Environment } from './environment.ts'
-import { findCycle } from './find-cycle.ts'
-import { impliedDependencies } from './implied-dependencies.ts'
 import type { FileSource } from './keys/file-keys.ts'
 import type { ServiceSource } from './keys/service-keys.ts'
 import { withPreviewEnvFiles } from './preview-env.ts'
 import type { LoadScope } from './read-file.ts'
-import { dotEnvText, sizeOfEnvText } from './env-text.ts'
 
 /** Limited because conversion is quadratic: each service scans all others for links and dependencies. */
 const SERVICES_MAX = 1_000
+
+const NAMESPACES = ['network_mode', 'ipc', 'pid', 'uts', 'cgroup'] as const
+const STARTED: DependencyModel = { condition: 'service_started', required: true }
 
 /** Removes services of inactive profiles, and reads environment files of the others. */
 export function finishServices(
@@ -162,3 +163,38 @@ function spendOnReferences(scope: LoadScope, source: FileSource, services: Named
   ]
   scope.budget.spendOn(repeated, 'volumes, networks, secrets and configs', scope.places.find(services, [name]))
 }
+
+/** Finds a cycle, and returns its names with the first repeated at the end; undefined without one. */
+function findCycle(next: Named<Texts>): Texts | undefined {
+  const done = new Set<string>()
+  for (const start of Object.keys(next)) {
+    /** Depth-first path from `start`, with the remaining edges of each name. */
+    const trail = [{ name: start, rest: (next[start] ?? []).values() }]
+    const positions = new Map([[start, 0]])
+    for (let last = trail.at(-1); last !== undefined; last = trail.at(-1)) {
+      const name = done.has(last.name) ? undefined : last.rest.next().value
+      if (name === undefined) {
+        done.add(last.name)
+        positions.delete(last.name)
+        trail.pop()
+        continue
+      }
+      const at = positions.get(name)
+      if (at !== undefined) return [...trail.slice(at).map(each => each.name), name]
+      positions.set(name, trail.length)
+      trail.push({ name, rest: (next[name] ?? []).values() })
+    }
+  }
+  return undefined
+}
+
+/** The implicit `depends_on` entries for services named in `links`, `volumes_from` or a shared namespace. */
+function impliedDependencies(service: ServiceModel): Named<DependencyModel> {
+  const sources = (service.volumes_from ?? []).filter(from => !from.startsWith('container:'))
+  const shared = NAMESPACES.flatMap(key => /^service:(.+)$/.exec(service[key] ?? '')?.[1] ?? [])
+  const implied = new Map(sources.map(from => [serviceOf(from), STARTED]))
+  for (const from of [...(service.links ?? []), ...shared]) implied.set(serviceOf(from), { ...STARTED, restart: true })
+  return Object.fromEntries(implied)
+}
+
+const serviceOf = (reference: string): string => reference.split(':')[0] ?? ''

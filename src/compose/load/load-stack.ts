@@ -1,6 +1,7 @@
 import { basename, dirname, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import type { ConfigModel, KeyPath, Place, SecretModel, StackModel } from '../model.ts'
+import { readDocument, SopsFault } from '../sops/sops-document.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'
 import { Budget } from './budget.ts'
 import { withCommandSecrets, type RunCommand } from './command-secrets.ts'
@@ -11,7 +12,6 @@ import { finishContents } from './finish-contents.ts'
 import { finishServices } from './finish-model.ts'
 import { Places } from './keys/places.ts'
 import { loadFiles } from './load-files.ts'
-import { lockedEnv } from './locked-env.ts'
 import type { LoadScope, Omitted } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
 
@@ -222,5 +222,34 @@ class Attempt {
       else if (!hasDefault && this.#files.isSealed)
         this.faults.add(place, path, `the variable ${name} is not set: write its value, or $$ for a dollar sign`)
       else if (!hasDefault) this.faults.warn(place, path, `${name} is not set and counts as empty`)
+  }
+}
+
+/** A `.env` that cannot be decrypted. */
+export interface LockedEnv {
+  readonly message: string
+  /** @param lacks tests whether a variable is needed; called without a name if the file's names are unreadable */
+  isNeededFor(lacks: (name?: string) => boolean): boolean
+}
+
+/**
+ * Detects a `.env` that cannot be decrypted. The file is read implicitly, so it fails a load only if one of its values
+ * is needed: `sops exec-env` may have set them all, or the file may only be meant to be sent as a secret.
+ */
+function lockedEnv(path: string, { files, faults, decrypted }: EnvSources): LockedEnv | undefined {
+  const text = files.text(path, faults)
+  const bytes = Buffer.from(text ?? '')
+  const message = decrypted.open(bytes, path)
+  if (typeof message !== 'string') return undefined
+  return { message, isNeededFor: lacks => namesIn(bytes)?.some(name => lacks(name)) ?? lacks() }
+}
+
+function namesIn(bytes: Uint8Array): readonly string[] | undefined {
+  try {
+    const { format, trees } = readDocument(bytes)
+    return format === 'dotenv' ? trees.flatMap(({ entries }) => entries.map(([name]) => name)) : undefined
+  } catch (error) {
+    if (error instanceof SopsFault) return undefined
+    throw error
   }
 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dotEnvText, rawEnvText } from './env-text.ts'
-import { interpolateLikeDocker } from './stock-variables.ts'
-import { interpolate } from './variables.ts'
+import { interpolate, interpolateLikeDocker } from './variables.ts'
 
 const HOST: Readonly<Record<string, string>> = { A: 'x', EMPTY: '', B: 'b' }
 const nested = (text: string): string => interpolate(text, { lookup: name => HOST[name] })

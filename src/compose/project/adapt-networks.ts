@@ -1,7 +1,7 @@
 import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { NetworkModel, StackModel } from '../model.ts'
-import { reporterAt, type Reporter } from './findings.ts'
+import { reporterAt, type Reporter } from './reporter.ts'
 
 const BRIDGE_OPTION = 'com.docker.network.bridge.'
 const DEFAULT_ADDRESS = `${BRIDGE_OPTION}host_binding_ipv4`

@@ -5,7 +5,7 @@ import { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel, VolumeModel } from '../model.ts'
 import { withAlias } from './adapt-networks.ts'
-import { reporterAt } from './findings.ts'
+import { reporterAt } from './reporter.ts'
 import { mapServices } from './map-services.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
 

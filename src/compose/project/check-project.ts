@@ -5,7 +5,7 @@ import { findKeys } from '../convert/find-keys.ts'
 import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import { reporterAt, type Reporter } from './findings.ts'
+import { reporterAt, type Reporter } from './reporter.ts'
 import { isUnplaced } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 

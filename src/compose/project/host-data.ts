@@ -3,7 +3,7 @@ import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import { reporterAt } from './findings.ts'
+import { reporterAt } from './reporter.ts'
 import { mapServices } from './map-services.ts'
 
 /** Where services with a writable host path are to run, by host name. */

@@ -10,19 +10,25 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withoutMask } from '../../base/ip-address.ts'
 import { addressOn } from '../../../manager/dispatcher/build-network-table.ts'
-import { isReconnecting, RECONNECT_MS } from '../../../manager/store/reconnecting-nodes.ts'
+import { isReconnecting, RECONNECT_MS } from '../../../manager/store/node-status.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import type { NetworkDoctorBackend } from '../../http/routes/network-doctor.ts'
 import { API_VERSION_OF_ALL_NODES, formatApiVersion } from '../../http/server/api-version.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
-import { examineNodes } from './examine-nodes.ts'
-import { noLeader, silentNodes, worstFirst } from './findings.ts'
-import { nodeFindings, nodeName, storeFindings, type AnsweringNode } from './node-findings.ts'
+import { examineNodes, steadyNodes, steadyTasks } from './examine-nodes.ts'
+import {
+  nodeFindings,
+  nodeName,
+  noLeader,
+  silentNodes,
+  storeFindings,
+  worstFirst,
+  type AnsweringNode,
+} from './node-findings.ts'
 import { ownFindings } from './own-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { planExamination, servingTasks, type ClusterObjects } from './plan-examination.ts'
-import { steadyNodes, steadyTasks } from './steady-parts.ts'
 
 /** Timeout for a node to take the request. */
 const CONNECT_TIMEOUT_MS = 15_000

@@ -1,10 +1,8 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
-import { ClusterMetrics, type ClusterSources } from './cluster-metrics.ts'
-import { HttpMetrics } from './http-metrics.ts'
-import { NodeMetrics, type NodeSources } from './node-metrics.ts'
+import { ClusterMetrics, TroubleMetrics, type ClusterSources, type TroubleSources } from './cluster-metrics.ts'
+import { HttpMetrics, NodeMetrics, type NodeSources } from './node-metrics.ts'
 import { SwarmMetrics, type SwarmSources } from './swarm-metrics.ts'
-import { TroubleMetrics, type TroubleSources } from './trouble-metrics.ts'
 
 /** Data sources, read at each scrape. */
 export interface MetricSources {

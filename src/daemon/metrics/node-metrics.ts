@@ -1,4 +1,5 @@
-import type { Registry } from 'prom-client'
+import { Counter, Gauge, type Registry } from 'prom-client'
+import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 import type { ManagerStatusResponse } from '../../api/generated/control.ts'
 import type { NodeLoad } from '../../api/generated/load.ts'
 import { GaugeSet } from './gauge-set.ts'
@@ -65,6 +66,40 @@ export class NodeMetrics {
       const slot = /\.(\d{1,10})\.[^.]+$/.exec(name)?.[1] ?? '0'
       this.#gauges.add('task_cpu_cores', { service, slot }, task.microCpus / 1e6)
       this.#gauges.add('task_memory_bytes', { service, slot }, task.memoryBytes)
+    }
+  }
+}
+
+/** Metrics of this host's HTTP ingress. A configuration reload resets the counters, as a restart would. */
+export class HttpMetrics {
+  readonly #read: () => Promise<ProxyStats | undefined>
+  readonly #connections: Gauge
+  readonly #responses: Counter
+  readonly #received: Counter
+  readonly #sent: Counter
+
+  constructor(registry: Registry, read: () => Promise<ProxyStats | undefined>) {
+    this.#read = read
+    const counter = (name: string, help: string, ...labelNames: string[]): Counter =>
+      new Counter({ name: `shoal_http_${name}`, help, labelNames: ['service', ...labelNames], registers: [registry] })
+    this.#connections = new Gauge({
+      name: 'shoal_http_connections',
+      help: 'The number of open connections of clients to the HTTP ingress of this node',
+      registers: [registry],
+    })
+    this.#responses = counter('responses_total', 'The number of responses by the class of their status', 'code')
+    this.#received = counter('received_bytes_total', 'The number of bytes received from clients')
+    this.#sent = counter('sent_bytes_total', 'The number of bytes sent to clients')
+  }
+
+  async refresh(): Promise<void> {
+    const figures = await this.#read()
+    for (const counter of [this.#responses, this.#received, this.#sent]) counter.reset()
+    this.#connections.set(figures?.connections ?? 0)
+    for (const [service, { responses, receivedBytes, sentBytes }] of figures?.services ?? []) {
+      for (const [code, count] of responses) this.#responses.inc({ service, code }, count)
+      this.#received.inc({ service }, receivedBytes)
+      this.#sent.inc({ service }, sentBytes)
     }
   }
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { Network, Service } from '../../api/generated/objects.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
@@ -12,7 +13,6 @@ import { control } from '../../http/convert/rpc-error.ts'
 import { serviceSpecToJson } from '../../http/convert/service-spec.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import type { LoadedStackFile } from '../../http/routes/stacks.ts'
-import { keepUnedited } from './keep-unedited.ts'
 import { runningFile } from './running-file.ts'
 
 export interface StackFileSources {
@@ -105,4 +105,34 @@ function askedSpec({ spec, autoscale }: Service, networks: readonly Network[]): 
     }))
   const TaskTemplate = { ...json.TaskTemplate, Networks: named(json.TaskTemplate?.Networks) }
   return { ...json, Networks: named(json.Networks), TaskTemplate }
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+/**
+ * A three-way merge of JSON: where `edited` equals `exported`, the running value stays. This preserves what a file
+ * cannot express, such as image digests or the order of variables, so tasks are not restarted needlessly.
+ */
+function keepUnedited<T>(running: T, exported: T, edited: T): T {
+  return merged(running, asJson(exported), asJson(edited)) as T
+}
+
+function merged(running: unknown, exported: unknown, edited: unknown): unknown {
+  if (isDeepStrictEqual(exported, edited)) return running
+  if (!isFields(running) || !isFields(exported) || !isFields(edited)) return edited
+  const own = (fields: Fields, key: string): unknown => (Object.hasOwn(fields, key) ? fields[key] : undefined)
+  return Object.fromEntries(
+    Object.keys({ ...running, ...edited })
+      .map(key => [key, merged(own(running, key), own(exported, key), own(edited, key))] as const)
+      .filter(([, value]) => value !== undefined),
+  )
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** Without undefined fields. */
+function asJson(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value))
 }

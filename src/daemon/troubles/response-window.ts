@@ -1,5 +1,5 @@
 import type { ProxyStats, ServiceStats } from '../../../agent/haproxy/proxy-stats.ts'
-import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/response-counts.ts'
+import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/host-troubles.ts'
 import type { ResponseCount } from '../../api/generated/troubles.ts'
 
 export const SAMPLE_MS = 10_000

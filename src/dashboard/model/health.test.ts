@@ -12,7 +12,7 @@ import {
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { ClusterState } from './cluster-state.ts'
 import { overviewOf, type Overview } from './overview.ts'
-import { outageHeadline, problemsOf } from './problems.ts'
+import { outageHeadline, problemsOf } from './troubles.ts'
 
 const NOW_MS = 10_000_000
 const LIVE = TASK_WANTED | TASK_CURRENT

@@ -1,8 +1,8 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
-import { shortFailure } from './failures.ts'
+import type { Task } from './cluster-state.ts'
 import type { Slot } from './overview.ts'
-import { duration, firstSentence, tagOf } from './words.ts'
+import { duration, firstSentence, sentence, size, tagOf } from './format.ts'
 
 /** How long a task may be pending, or starting, before that is a fault even without a trouble. */
 const PENDING_GRACE_MS = 30_000
@@ -29,6 +29,7 @@ export const HEALTH_TONES = {
   stopped: '',
   idle: '',
 } as const
+
 export type HealthLevel = keyof typeof HEALTH_TONES
 
 export interface Health {
@@ -136,4 +137,22 @@ function updateNote(service: ServiceRow): string {
   if (image === previousImage) return ` (${updateText(service)})`
   const what = update.state.startsWith('rollback') ? 'rollback' : 'update'
   return ` (${what} to ${tagOf(image)}${update.state.endsWith('paused') ? ' paused' : ''})`
+}
+
+/** Why a task ended, as a sentence. */
+export function failureReason(task: Task, service: ServiceRow): string {
+  if (!task.isOutOfMemory) return sentence(shortFailure(task, service))
+  if (!task.isCurrent) return 'Killed: out of memory.'
+  return service.limit.memoryBytes > 0
+    ? `Killed: it used more than its memory limit of ${size(service.limit.memoryBytes)}.`
+    : 'Killed: its node ran out of memory.'
+}
+
+/** Why a task ended, in a few words. */
+export function shortFailure({ isOutOfMemory, isCurrent, error, state }: Task, { limit }: ServiceRow): string {
+  if (state === 'complete') return 'exited with status 0'
+  if (error.endsWith('unhealthy container')) return 'failed its health check'
+  if (isOutOfMemory)
+    return `out of memory${isCurrent && limit.memoryBytes > 0 ? ` (limit ${size(limit.memoryBytes)})` : ''}`
+  return (error || state).replace(/^task: non-zero exit \((\d+)\)/, 'exited with status $1').replace('dockerexec: ', '')
 }

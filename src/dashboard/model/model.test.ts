@@ -11,14 +11,13 @@ import {
   type TaskRow,
 } from '../../api/dashboard/live.ts'
 import { chartLines } from './chart-lines.ts'
-import { ClusterState } from './cluster-state.ts'
-import { foldRepeats } from './events.ts'
-import { failureReason } from './failures.ts'
+import { ClusterState, foldRepeats } from './cluster-state.ts'
+import { failureReason } from './health.ts'
 import { lineFilter, mergeLines } from './log-lines.ts'
 import { readSearch, searchPath } from './log-search.ts'
 import { overviewOf, spareManagers } from './overview.ts'
 import { specChanges } from './spec-changes.ts'
-import { size } from './words.ts'
+import { size } from './format.ts'
 
 const NOW_MS = 10_000_000
 const MIB = 2 ** 20

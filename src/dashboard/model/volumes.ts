@@ -1,7 +1,7 @@
 import type { BackupStatusJson } from '../../features/volumes/model.ts'
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
-import { percent } from './words.ts'
+import { percent } from './format.ts'
 
 const LEVELS = ['severe', 'warning', 'well'] as const
 

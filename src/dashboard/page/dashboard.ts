@@ -8,9 +8,8 @@ import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import type { ClusterState } from '../model/cluster-state.ts'
 import { mergeLines } from '../model/log-lines.ts'
 import type { Overview } from '../model/overview.ts'
-import type { Problem } from '../model/problems.ts'
+import type { Problem } from '../model/troubles.ts'
 import type { LiveFeed } from './live-feed.ts'
-import type { Polled } from './polling.ts'
 import { request } from './session.ts'
 
 /** What every view gets. */
@@ -132,3 +131,45 @@ export function linkTo(view: string, name?: string): string {
 
 /** Views by their name in the URL, each with the menu entry that it belongs to. */
 export type Views = Readonly<Record<string, readonly [(props: { readonly name: string }) => VNode, string]>>
+
+interface Polled<T> {
+  /** The last successful response, which is kept while later requests fail. */
+  readonly value?: T | undefined
+  readonly error?: string | undefined
+  /** Polls immediately, for example after a change. */
+  readonly refresh: () => void
+}
+
+/**
+ * Polls a path with GET, for data that the live connection does not carry. The pause starts after each response, so
+ * requests never pile up.
+ * @param path undefined disables polling
+ */
+export function usePoll<P extends string>(
+  session: Session,
+  path: Path<'GET', P> | undefined,
+  pauseMs: number,
+): Polled<Answer<'GET', P>> {
+  const [result, setResult] = useState<Omit<Polled<Answer<'GET', P>>, 'refresh'>>({})
+  const [round, setRound] = useState(0)
+  useEffect(() => {
+    if (path === undefined) return undefined
+    const controller = new AbortController()
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const poll = async (): Promise<void> => {
+      const next = await request<'GET', P>(session, 'GET', path, undefined, controller.signal).then(
+        value => ({ value, error: undefined }),
+        (error: Error) => ({ error: error.message }),
+      )
+      if (controller.signal.aborted) return
+      setResult(before => ({ ...before, ...next }))
+      timer = setTimeout(() => void poll(), pauseMs)
+    }
+    void poll()
+    return () => {
+      controller.abort()
+      clearTimeout(timer)
+    }
+  }, [path, round])
+  return { ...result, refresh: () => setRound(count => count + 1) }
+}

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useDashboard } from './dashboard.ts'
-import { Button, type Children } from './parts.tsx'
+import { Button, type Children } from './components.tsx'
 
 interface DialogProps extends Children {
   readonly title: string

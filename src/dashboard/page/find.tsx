@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo, useDashboard } from './dashboard.ts'
-import { Icon } from './parts.tsx'
+import { Icon } from './components.tsx'
 
 const RESULTS_MAX = 8
 

@@ -3,7 +3,7 @@ import type { LoadSample } from '../../api/dashboard/live.ts'
 import { LOAD_RANGES, type LoadRange } from '../../api/dashboard/load-ranges.ts'
 import { chartLines, valueOf, type Measure, type Point } from '../model/chart-lines.ts'
 import { useDashboard } from './dashboard.ts'
-import { Choice } from './parts.tsx'
+import { Choice } from './components.tsx'
 
 const [WIDTH, HEIGHT] = [300, 100]
 const RANGES = Object.keys(LOAD_RANGES) as LoadRange[]

@@ -1,10 +1,10 @@
 import type { VNode } from 'preact'
 import type { NodeRow } from '../../api/dashboard/live.ts'
 import type { NodeSummary } from '../model/overview.ts'
-import { counted } from '../model/words.ts'
+import { counted } from '../model/format.ts'
 import { useDashboard, useHasRole } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
-import { Button, Panel } from './parts.tsx'
+import { Button, Panel } from './components.tsx'
 import { request } from './session.ts'
 
 export function Availability({ node, slots }: Pick<NodeSummary, 'node' | 'slots'>): VNode | null {

@@ -4,7 +4,7 @@ import { shortDigests } from '../../api/dashboard/short-digests.ts'
 import type { StackChange, StackPlan } from '../../api/engine/stack-json.ts'
 import { changedValues } from '../model/deployments.ts'
 import type { SpecChange } from '../model/spec-changes.ts'
-import { counted, sentence } from '../model/words.ts'
+import { counted, sentence } from '../model/format.ts'
 
 export function Plan({ plan: { Changes, Warnings = [] } }: { readonly plan: StackPlan }): VNode {
   return (

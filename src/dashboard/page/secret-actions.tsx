@@ -5,10 +5,10 @@ import type { Session } from '../../api/dashboard/access.ts'
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { encodeData, withSecretVersion, wouldRunAgain, type Consumer } from '../model/secrets.ts'
-import { counted } from '../model/words.ts'
+import { counted } from '../model/format.ts'
 import { useDashboard } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
-import { Button, type Children } from './parts.tsx'
+import { Button, type Children } from './components.tsx'
 import { request } from './session.ts'
 
 interface ChangeProps {

@@ -3,10 +3,10 @@ import type { ServiceRow } from '../../api/dashboard/live.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
 import { isUpdating } from '../model/health.ts'
-import { size } from '../model/words.ts'
+import { size } from '../model/format.ts'
 import { useDashboard, useHasRole, type Dashboard } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
-import { Button, type Children } from './parts.tsx'
+import { Button, type Children } from './components.tsx'
 import { request } from './session.ts'
 
 const NANOCPUS = 1e9

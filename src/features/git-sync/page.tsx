@@ -1,8 +1,7 @@
 import type { VNode } from 'preact'
-import { useDashboard, useHasRole } from '../../dashboard/page/dashboard.ts'
+import { useDashboard, useHasRole, usePoll } from '../../dashboard/page/dashboard.ts'
 import { Dialog } from '../../dashboard/page/dialog.tsx'
-import { Button } from '../../dashboard/page/parts.tsx'
-import { usePoll } from '../../dashboard/page/polling.ts'
+import { Button } from '../../dashboard/page/components.tsx'
 import { request } from '../../dashboard/page/session.ts'
 import { FOLLOWS_PATH, shortId, type FollowJson, type FollowState } from './model/json.ts'
 

@@ -12,10 +12,10 @@ import {
   type Found,
   type LogSearch,
 } from '../../dashboard/model/log-search.ts'
-import { counted, dayAndTime, sentence } from '../../dashboard/model/words.ts'
+import { counted, dayAndTime, sentence } from '../../dashboard/model/format.ts'
 import { useDashboard } from '../../dashboard/page/dashboard.ts'
 import { download } from '../../dashboard/page/download.ts'
-import { Button, Choice, Heading } from '../../dashboard/page/parts.tsx'
+import { Button, Choice, Heading } from '../../dashboard/page/components.tsx'
 import { requestText } from '../../dashboard/page/session.ts'
 import { colourOf, logsLink, searchLink } from '../../dashboard/page/views/logs.tsx'
 import { SEARCH_TAIL_MAX, type FoundLine } from './model.ts'

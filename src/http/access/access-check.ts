@@ -4,9 +4,8 @@ import type { AccessCheck, Call } from '../server/caller.ts'
 import { errorReply } from '../server/http-status.ts'
 import { readText } from '../server/json-body.ts'
 import { json, type Reply } from '../server/reply.ts'
-import { hiddenFilter } from './queries.ts'
+import { hiddenFilter, type View } from './views.ts'
 import { ROUTE_RULES, type RouteRule } from './route-rules.ts'
-import type { View } from './views.ts'
 
 /** The client left before the answer, so the change may or may not have happened. The number is nginx's. */
 const CLIENT_GONE = 499

@@ -1,7 +1,7 @@
 import type { Role } from '../../api/dashboard/access.ts'
 import type { Query } from '../server/query.ts'
 import type { HandlerOf, Method, Route } from '../server/route.ts'
-import { withContextOnly, withoutDetails } from './queries.ts'
+import { withContextOnly, withoutDetails } from './views.ts'
 import * as views from './views.ts'
 
 export interface RouteRule {

@@ -1,10 +1,13 @@
 /** What roles below admin see of objects. Views name the fields to keep, so a new field is hidden until it is added. */
 
+import { parseFilters } from '../convert/filters.ts'
+import { Query } from '../server/query.ts'
+
 export type View = (value: unknown) => unknown
 type Fields = Readonly<Record<string, unknown>>
 
 /** Labels that Docker's clients set and need. Others may hold credentials, such as those of basic authentication. */
-export const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
+const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
 const EVENT_ATTRIBUTE = new RegExp(
   '^(name|image|type|container|driver|exitCode|signal|execID|node\\.(id|name)|' +
     '(replicas|updatestate|state|availability|role|image)\\.(old|new))$',
@@ -125,4 +128,36 @@ export function auditEntry(value: unknown): unknown {
 /** @param action a name such as "volume create", or the route of a refused read */
 function isAboutHidden(action: unknown): boolean {
   return /^(volume|image|plugin|machine) |\/(volumes|images|plugins|distribution|backups)\b/.test(String(action))
+}
+
+/**
+ * The first filter on a field that views hide, without its value. Filters run before views, so such a filter would let
+ * a role below admin confirm guesses of hidden values.
+ */
+export function hiddenFilter(query: Query): string | undefined {
+  for (const [name, values] of Object.entries(parseFilters(query.text('filters'))))
+    for (const value of values) {
+      const [key = ''] = value.split('=', 1)
+      if ((name === 'label' || name === 'label!') && !OWN_LABEL.test(key)) return `${name}=${key}`
+      if (name === 'annotation' || name === 'volume') return name
+      if (name === 'event' && /^exec_\w+:/.test(value)) return 'event with a command'
+    }
+  return undefined
+}
+
+/** Turns off the `details` of log lines, which contain environment values and labels. */
+export function withoutDetails(query: Query): Query {
+  return withDetails(query, '0')
+}
+
+/** Limits log `details` to the service, task and node ids, which clients need to name each line's source. */
+export function withContextOnly(query: Query): Query {
+  return withDetails(query, 'context')
+}
+
+function withDetails(query: Query, value: string): Query {
+  if (!query.flag('details')) return query
+  const params = new URLSearchParams(query.toString())
+  params.set('details', value)
+  return new Query(params.toString())
 }

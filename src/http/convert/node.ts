@@ -4,8 +4,7 @@ import type {
   NodeDescription as DescriptionJson,
   NodeSpec as NodeSpecJson,
 } from '../../api/engine/swarm-json.ts'
-import { DISK_FILLING, DISK_FULL, DISK_NEARLY_FULL } from '../../api/engine/node-status.ts'
-import { diskStateOf } from '../../api/swarm/node-disk.ts'
+import { DISK_FILLING, DISK_FULL, DISK_NEARLY_FULL, diskStateOf } from '../../api/swarm/node-disk.ts'
 import type { TLSInfo } from '../../api/engine/engine-json.ts'
 import { shownVersion } from '../../api/swarm/capability.ts'
 import type { Node, NodeDescription, TlsInfo } from '../../api/generated/objects.ts'

@@ -1,7 +1,6 @@
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
 import type { Volume, VolumeTransfer } from '../../api/generated/objects.ts'
-import { dataEpoch } from '../../api/swarm/volume/data-epoch.ts'
-import { epochName } from '../../api/swarm/volume/set-aside-names.ts'
+import { dataEpoch, epochName } from '../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../api/swarm/volume/volume-labels.ts'
 import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../api/generated/volumes.ts'
 import { isRestarting } from '../../api/swarm/volume/volume-state.ts'

@@ -1,5 +1,4 @@
-import type { LiveInfo } from '../../api/dashboard/live.ts'
-import type { RowChanges } from '../../api/dashboard/row-changes.ts'
+import type { LiveInfo, LoadMessage, LoadRequest, RowChanges } from '../../api/dashboard/live.ts'
 import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
 
 /** Sources of `GET /shoal/live`: this host's manager, or its agent on a worker. Streams are for the present role. */
@@ -9,4 +8,8 @@ export interface LiveBackend {
   followRows(signal: AbortSignal): AsyncIterable<RowChanges>
   /** Encoded SubscribeLogsMessages, for readLogBatch(). */
   subscribeLogs(request: SubscribeLogsRequest, signal: AbortSignal): AsyncIterable<Uint8Array>
+}
+
+export interface LoadBackend {
+  followLoad(request: LoadRequest, signal: AbortSignal): AsyncIterable<LoadMessage>
 }

@@ -8,8 +8,8 @@ import { EngineClient } from '../../../test/support/engine-client.ts'
 import { SimulatedCluster } from '../../../test/support/simulated-cluster.ts'
 import { until } from '../../../test/support/until.ts'
 import type { TaskPlacement } from '../../api/engine/placement-json.ts'
-import { PAGES_MAX } from './page-shares.ts'
-import type { LoadBackend } from './load-backend.ts'
+import { PAGES_MAX } from './live-feed.ts'
+import type { LoadBackend } from './live-backend.ts'
 import { BACKLOG_MAX } from './row-sender.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-live-'))

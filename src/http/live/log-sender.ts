@@ -1,5 +1,4 @@
-import type { LiveMessage, LogLine } from '../../api/dashboard/live.ts'
-import { CHANGE_BATCH_MS } from '../../api/dashboard/row-changes.ts'
+import { CHANGE_BATCH_MS, type LiveMessage, type LogLine } from '../../api/dashboard/live.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { MessageSocket } from '../server/message-socket.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Role } from '../../api/dashboard/access.ts'
-import { PageQuota, PERSON_PAGES_MAX } from './page-shares.ts'
+import { PageQuota, PERSON_PAGES_MAX } from './live-feed.ts'
 
 function takeAll(shares: PageQuota, role: Role, nameOf: (count: number) => string): readonly Disposable[] {
   const places: Disposable[] = []

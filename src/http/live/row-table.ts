@@ -1,6 +1,5 @@
 import { EVENTS_MAX } from '../../api/dashboard/event-rows.ts'
-import type { EventRow, LiveMessage } from '../../api/dashboard/live.ts'
-import type { RowChanges } from '../../api/dashboard/row-changes.ts'
+import type { EventRow, LiveMessage, RowChanges } from '../../api/dashboard/live.ts'
 
 type Kind = 'nodes' | 'services' | 'tasks'
 const KINDS: readonly Kind[] = ['nodes', 'services', 'tasks']

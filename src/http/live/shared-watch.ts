@@ -1,5 +1,4 @@
-import type { LiveInfo } from '../../api/dashboard/live.ts'
-import type { RowChanges } from '../../api/dashboard/row-changes.ts'
+import type { LiveInfo, RowChanges } from '../../api/dashboard/live.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { TaskGroup } from '../../base/async/task-group.ts'

@@ -12,8 +12,13 @@ import type {
 import type { WaitCondition } from '../../api/engine/engine-calls.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { parseFilters, parsePruneFilters } from '../convert/filters.ts'
-import { emptyBindingWarnings, hostConfigFor, updateFor } from '../convert/host-config.ts'
-import { withoutRemovedFields } from '../convert/removed-fields.ts'
+import {
+  emptyBindingWarnings,
+  hostConfigFor,
+  updateFor,
+  withLegacyAliases,
+  withoutRemovedFields,
+} from '../convert/container-versions.ts'
 import { completeContainer, completeContainerInspect } from '../convert/summaries.ts'
 import { CONTAINER_CREATE, CONTAINER_UPDATE } from '../json/container-shapes.ts'
 import type { ApiRequest } from '../server/api-request.ts'
@@ -22,7 +27,6 @@ import { afterFirstValue } from '../server/first-value.ts'
 import { requireMethod } from '../server/not-supported.ts'
 import { array, empty, json, nullIfEmpty, type Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
-import { withLegacyAliases } from '../convert/legacy-aliases.ts'
 import { pruneReply } from './prune-reply.ts'
 import { terminalSize } from './terminal-size.ts'
 import type { Filters } from '../../api/engine/filters.ts'

@@ -1,7 +1,7 @@
 import { rangeFault, type LoadRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { LoadBackend } from '../live/load-backend.ts'
+import type { LoadBackend } from '../live/live-backend.ts'
 import type { Query } from '../server/query.ts'
 import { json, type Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'

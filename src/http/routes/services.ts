@@ -18,7 +18,7 @@ import { array, empty, json, type Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend } from './control-backend.ts'
 import type { NetworksBackend } from './networks.ts'
-import { checkServiceNetworks, SWARM_ID } from './service-networks.ts'
+import { checkServiceNetworks, SWARM_ID } from './find-network.ts'
 
 export type ServicesBackend = Pick<ControlBackend, 'get' | 'list' | 'listWithStatuses' | 'create' | 'update' | 'remove'>
 

@@ -22,15 +22,16 @@ import {
   stackRevisionsToJson,
   stackUpdatedAt,
 } from '../convert/stack.ts'
-import { STACK_DEPLOY, STACK_FILE, STACK_ROLLBACK, STACK_ROLLOUT } from '../json/stack-shapes.ts'
+import { NETWORK_CREATE, VOLUME_CREATE } from '../json/resource-shapes.ts'
+import { list, object, STRING_MAP, STRINGS } from '../json/shape.ts'
+import { CONFIG_SPEC, SECRET_SPEC, SERVICE_SPEC } from '../json/swarm-shapes.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { API_VERSION_MAX, type ApiVersion } from '../server/api-version.ts'
 import { json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend, StackCall } from './control-backend.ts'
-import type { NetworkSources } from './find-network.ts'
+import { checkServiceNetworks, type NetworkSources } from './find-network.ts'
 import type { NetworksBackend } from './networks.ts'
-import { checkServiceNetworks } from './service-networks.ts'
 
 export type StacksBackend = Pick<
   ControlBackend,
@@ -230,3 +231,37 @@ async function storedStack(backend: StacksBackend, name: string, signal: AbortSi
 function noSuchStack(name: string): ShoalError {
   return new ShoalError('not-found', 'no-such-stack', `nothing found in stack: ${name}`)
 }
+
+/** Body of POST /shoal/stacks/{name}/plan and /deploy. */
+const STACK_DEPLOY = object({
+  Networks: list(NETWORK_CREATE),
+  Secrets: list(SECRET_SPEC),
+  Configs: list(CONFIG_SPEC),
+  Volumes: list(VOLUME_CREATE),
+  Services: list(SERVICE_SPEC),
+  File: 'string',
+  Commit: object({ ID: 'string', Subject: 'string', Inputs: object({ Files: STRINGS, Digests: STRINGS }) }),
+  Origin: object({
+    Repository: 'string',
+    Folder: 'string',
+    Commit: 'string',
+    Modified: 'boolean',
+    Person: 'string',
+    Variables: STRINGS,
+  }),
+  Prune: 'boolean',
+  SkippedServices: list('string'),
+  RegistryAuth: STRING_MAP,
+  PlanID: 'string',
+  Watched: 'boolean',
+  OnFailure: 'string',
+})
+
+/** Body of POST /shoal/stacks/{name}/rollout. */
+const STACK_ROLLOUT = object({ Revision: 'integer', State: 'string' })
+
+/** Body of POST /shoal/stacks/{name}/file. */
+const STACK_FILE = object({ File: 'string', Prune: 'boolean', PlanID: 'string', OnFailure: 'string' })
+
+/** Body of POST /shoal/stacks/{name}/rollback. */
+const STACK_ROLLBACK = object({ Revision: 'integer', PlanID: 'string', AfterFailure: 'boolean' })

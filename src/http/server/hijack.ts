@@ -5,8 +5,7 @@ import { TLSSocket } from 'node:tls'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { missingInternals } from '../../base/node-internals.ts'
-import { pipeInput } from './lend-input.ts'
-import { lendOutput } from './lend-output.ts'
+import { lendOutput, pipeInput } from './lend-socket.ts'
 import type { Reply } from './reply.ts'
 
 /** Timeout for a client to read the rest and close, after the process's output has ended. */

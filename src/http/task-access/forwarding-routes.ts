@@ -16,9 +16,8 @@ import { forwardRequest, type Forwarded, type ForwardedRequest } from '../server
 import type { Headers, Reply } from '../server/reply.ts'
 import type { Route } from '../server/route.ts'
 import type { TaskAccessBackend } from './task-access-backend.ts'
-import { splitExecId } from './exec-id.ts'
+import { isForTasks, splitExecId } from './task-routes.ts'
 import { errorFormatFor, withErrorAtEnd, type NodeConnection } from './output-error.ts'
-import { isForTasks } from './task-routes.ts'
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' }
 /** A prefix shorter than the 12 characters of `docker ps`, which are assumed to be unique. */

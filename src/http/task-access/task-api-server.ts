@@ -18,8 +18,7 @@ import { Router } from '../server/router.ts'
 import { ReplySender } from '../server/send-reply.ts'
 import { WebSocketUpgrader } from '../server/websocket.ts'
 import { nodeTerminalRoute } from '../terminal/terminal-routes.ts'
-import { execIdWithNode, splitExecId } from './exec-id.ts'
-import { isForTasks } from './task-routes.ts'
+import { execIdWithNode, isForTasks, splitExecId } from './task-routes.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 

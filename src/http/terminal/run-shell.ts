@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import type { Backends } from '../backends.ts'
 import type { TerminalSize } from '../routes/terminal-size.ts'
-import { readResize } from './terminal-request.ts'
+import type { ApiRequest } from '../server/api-request.ts'
 
 const SHELLS = ['bash', 'sh']
 /** Searched after the container's own PATH. */
@@ -16,6 +16,9 @@ const INPUT_STALL_MS = 20_000
 /** The end of the output and the exit code come on two connections to the monitor, in either order. */
 const EXIT_POLL_MS = 20
 const EXIT_POLLS_MAX = 250
+
+/** The kernel stores a terminal's width and height in 16 bits each. */
+const SIDE_MAX = 0xffff
 
 export interface ShellDeps extends Pick<Backends, 'containers' | 'execs'> {
   readonly clock: Clock
@@ -121,4 +124,43 @@ async function exitOf({ execs, clock }: ShellDeps, execId: string): Promise<Term
   } catch (error) {
     return { error: `the task has ended: ${messageOf(error)}` }
   }
+}
+
+/** Reads the terminal's initial size. @throws ShoalError `not-a-websocket`, `bad-parameter` (invalid-argument) */
+export function readTerminalRequest(request: ApiRequest): TerminalSize {
+  if (request.header('upgrade')?.toLowerCase() !== 'websocket')
+    throw new ShoalError(
+      'invalid-argument',
+      'not-a-websocket',
+      'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
+    )
+  return sizeOf(request.query.integer('cols') ?? 80, request.query.integer('rows') ?? 24)
+}
+
+/** Parses a TerminalRequest. @throws ShoalError `bad-parameter` (invalid-argument) */
+function readResize(text: string): TerminalSize {
+  const resize = parsed(text)?.resize
+  if (Array.isArray(resize)) return sizeOf(resize[0], resize[1])
+  throw new ShoalError(
+    'invalid-argument',
+    'bad-parameter',
+    'a text message must be {"resize":[cols,rows]}; send input as binary messages',
+  )
+}
+
+function parsed(text: string): { readonly resize?: unknown } | null {
+  try {
+    return JSON.parse(text) as { readonly resize?: unknown } | null
+  } catch {
+    return null
+  }
+}
+
+function sizeOf(width: unknown, height: unknown): TerminalSize {
+  if (isSide(width) && isSide(height)) return { width, height }
+  throw new ShoalError('invalid-argument', 'bad-parameter', `cols and rows must be whole numbers from 1 to ${SIDE_MAX}`)
+}
+
+function isSide(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= SIDE_MAX
 }

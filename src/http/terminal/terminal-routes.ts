@@ -8,8 +8,7 @@ import type { Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import { openTerminalSocket } from '../server/terminal-socket.ts'
 import type { TargetLocation, TaskAccessBackend } from '../task-access/task-access-backend.ts'
-import { endTerminal, runShell, type ShellDeps } from './run-shell.ts'
-import { readTerminalRequest } from './terminal-request.ts'
+import { endTerminal, readTerminalRequest, runShell, type ShellDeps } from './run-shell.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 

@@ -1,22 +1,23 @@
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { withInterruptNote, withUnfinishedNote } from '../../base/unfinished.ts'
-import type { AdoptHost, AdoptDeps, Clusters } from './adopt-host.ts'
-import { connectDocker, connectShoal, type DockerSwarm } from './connect.ts'
+import type { AdoptDeps, AdoptHost, Clusters } from './adopt-host.ts'
+import { connectDocker, connectShoal, findShoal, type DockerSwarm } from './connect.ts'
 import { moveToDocker } from './move-to-docker.ts'
 import { moveToShoal } from './move-to-shoal.ts'
-import { describeCluster, describeMove, describeUnfinishedMove, titleOf } from './plan/describe-plan.ts'
+import { describeCluster, describeMove, describeReturn, describeUnfinishedMove, titleOf } from './plan/describe-plan.ts'
 import { swarmNotes } from './plan/notes.ts'
 import { networkObstacle } from './plan/obstacles.ts'
 import { planCluster, type ClusterPlan, type ClusterOverrides } from './plan/plan-cluster.ts'
 import { checkDisks, configNames, isPending, planMoves, secretsOf, type Move } from './plan/plan-moves.ts'
+import { planReturn } from './plan/plan-return.ts'
 import { isUserNetwork } from './plan/service-needs.ts'
 import { inParallel, refusal } from './requests.ts'
 import { copyImage } from './steps/copy-images.ts'
 import { copyConfigs, copyHeartbeat, copyNetworks, copyNodes } from './steps/copy-objects.ts'
 import { copySecrets, isReadable, needsData, type SecretSources } from './steps/copy-secrets.ts'
 import { recordDockerRoots } from './steps/copy-volumes.ts'
-import { measureDisk, survey, type DiskState, type Survey } from './survey.ts'
+import { measureDisk, readStickyVolumes, survey, type DiskState, type Survey } from './survey.ts'
 
 export interface Selection {
   /** Names of stacks, or of services without one; empty: all. */
@@ -170,4 +171,38 @@ async function copyUnused(clusters: Clusters, deps: AdoptDeps): Promise<void> {
   }
   for (const { Spec } of state.docker.secrets.filter(secret => needsData(secret, state)))
     deps.report(`Not copied: secret ${Spec?.Name ?? ''}; use --secret or --read-secrets if you need it`)
+}
+
+/**
+ * Returns adopted stacks to Docker, with the data that they have now.
+ * @throws ShoalError `adopt-refused` if some cannot return, after the others have
+ */
+export async function returnSwarm(hosts: readonly AdoptHost[], options: Selection, deps: AdoptDeps): Promise<void> {
+  const swarm = await connectDocker(hosts)
+  const state = await survey(swarm)
+  const shoal = await findShoal(swarm.hosts)
+  const sticky = shoal === undefined ? [] : await readStickyVolumes(shoal)
+  const moves = planMoves(state, options.stacks).flatMap(move =>
+    move.record === undefined ? [] : { ...planReturn(move, state, sticky), record: move.record },
+  )
+  if (moves.length === 0) return deps.report('Nothing has to return: it runs in Docker.')
+  const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
+  for (const move of moves) deps.report(describeReturn(move))
+  const possible = moves.filter(({ obstacles }) => obstacles.length === 0)
+  if (!options.isCheck && possible.length > 0) {
+    await options.confirm('Each stack is down while it returns, and its services and volumes leave Shoal. Go on?')
+    for (const move of possible) {
+      deps.report(`\nReturning ${titleOf(move)}`)
+      const note =
+        `${titleOf(move)} may be down until its return is complete: ` +
+        'it is stopped in Shoal before it starts in Docker.'
+      await withUnfinishedNote(
+        () => note,
+        async () => moveToDocker(clusters, move, deps),
+      )
+    }
+  }
+  const blocked = moves.filter(move => !possible.includes(move))
+  if (blocked.length > 0)
+    throw refusal(`${blocked.map(titleOf).join(', ')} cannot return: remove the obstacles above and run this again`)
 }

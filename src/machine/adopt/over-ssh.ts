@@ -2,7 +2,7 @@
 import { addMachines } from '../add-machines.ts'
 import { DEFAULT_CLUSTER_NAME } from '../cluster.ts'
 import { KnownMachines } from '../known-machines.ts'
-import type { MachineDeps } from '../machine-parts.ts'
+import type { MachineDeps } from '../machine-deps.ts'
 import { SHOAL_SOCKET, type SshHost } from '../ssh/ssh-host.ts'
 import type { AdoptHost } from './adopt-host.ts'
 import { findShoal } from './connect.ts'

@@ -2,7 +2,7 @@ import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { NODE_LIMIT_MS, openManager } from '../cluster.ts'
 import type { KnownMachine } from '../known-machines.ts'
-import { waitFor, type MachineDeps } from '../machine-parts.ts'
+import { waitFor, type MachineDeps } from '../machine-deps.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 
 /** The API of a cluster whose managers reboot: after a failure it logs in again, to any manager that answers. */

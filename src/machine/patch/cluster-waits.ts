@@ -1,14 +1,14 @@
 /** The states of the cluster that a patch waits for. Each throws ShoalError `machine-timeout` with what is missing. */
 import type { Service } from '../../api/engine/swarm-json.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
-import { PATCH_LABEL } from '../../api/swarm/labels/patch-label.ts'
+import { PATCH_LABEL } from '../../api/swarm/labels/node-labels.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/async/poll.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { readTroubles } from '../../client/read-troubles.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS } from '../cluster.ts'
-import { machineProblem, type MachineDeps } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-deps.ts'
 import type { ClusterLink } from './cluster-link.ts'
 import { volumesOn } from './outages.ts'
 

@@ -1,7 +1,7 @@
 import type { Node } from '../../api/engine/swarm-json.ts'
-import { PATCH_LABEL, patchLabel, readPatchMark, type PatchMark } from '../../api/swarm/labels/patch-label.ts'
+import { PATCH_LABEL, patchLabel, readPatchMark, type PatchMark } from '../../api/swarm/labels/node-labels.ts'
 import { nameOfNode } from '../cluster.ts'
-import { machineProblem } from '../machine-parts.ts'
+import { machineProblem } from '../machine-deps.ts'
 import type { ClusterLink } from './cluster-link.ts'
 
 export function isMarked({ Spec }: Node): boolean {

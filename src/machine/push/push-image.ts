@@ -1,16 +1,22 @@
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGzip } from 'node:zlib'
+import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { ImageInspect } from '../../api/engine/engine-json.ts'
 import { familiarKey, parseReference, referenceKey } from '../../api/engine/image-reference.ts'
-import type { PushImageResponse } from '../../api/engine/pushed-image-json.ts'
+import type { PushedImageJson, PushImageResponse } from '../../api/engine/pushed-image-json.ts'
+import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { ApiClient } from '../../client/api-client.ts'
+import { isUnknownRoute, type ApiClient, type ApiRequest } from '../../client/api-client.ts'
 import { sha256Digest } from '../../system/sha256.ts'
 import { sendLayers, unusable } from './image-archive.ts'
-import { requestImageApi } from './swarm-images.ts'
 
 const GZIP = { level: constants.Z_BEST_SPEED, chunkSize: 256 * 1024 }
+
+const POLL_MS = 200
+/** The timeout for replication to the other managers is this, plus the image's size at COPY_BYTES_PER_MS. */
+const COPY_BASE_MS = 30_000
+const COPY_BYTES_PER_MS = 5_000
 
 export interface PushDeps {
   /** The engine that has the image. */
@@ -122,4 +128,37 @@ function findConfig(documents: readonly Buffer[], { Id, RootFS, Architecture }: 
   const config = documents.find(bytes => sha256Digest(bytes) === Id && isOfImage(bytes)) ?? documents.find(isOfImage)
   if (config === undefined) throw unusable('it lacks the configuration of the image')
   return config
+}
+
+/** A request for pushed images. @throws ShoalError `managers-outdated` if the daemon has no such route */
+export async function requestImageApi<M extends string, P extends string>(
+  target: ApiClient,
+  method: M,
+  path: Path<M, P>,
+  request: ApiRequest,
+): Promise<Answer<M, P>> {
+  try {
+    return await target.json<M, P>(method, path, { ...request, isUnversioned: true })
+  } catch (cause) {
+    if (!isUnknownRoute(cause)) throw cause
+    const message = 'the target cannot store images: it runs dockerd or a version before Shoal 0.1.0; upgrade it'
+    throw new ShoalError('failed-precondition', 'managers-outdated', message, { cause })
+  }
+}
+
+export async function listImages(target: ApiClient, signal: AbortSignal): Promise<readonly PushedImageJson[]> {
+  return requestImageApi(target, 'GET', '/swarm/images', { signal })
+}
+
+/** Waits, up to a time limit, until all managers that are up store the image. @returns the managers at that time */
+export async function waitForCopies(
+  digest: string,
+  { target, clock, signal }: { readonly target: ApiClient; readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<PushedImageJson['Managers']> {
+  for (const startMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
+    const { Managers = [], Size = 0 } =
+      (await listImages(target, signal)).findLast(each => each.Digest === digest) ?? {}
+    const isLate = clock.monotonicMs() - startMs > COPY_BASE_MS + Size / COPY_BYTES_PER_MS
+    if (isLate || Managers.every(({ Ready, Stored }) => Stored || !Ready)) return Managers
+  }
 }

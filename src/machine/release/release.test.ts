@@ -7,9 +7,7 @@ import { VERSION } from '../../base/version.ts'
 import { sha256Hex } from '../../system/sha256.ts'
 import { downloadsOf } from '../cloud-init.ts'
 import { isNewer } from '../upgrade-machines.ts'
-import { isPackageFor, packageName } from './package-names.ts'
-import { Release } from './release.ts'
-import { isSignedBy } from './signature.ts'
+import { isPackageFor, isSignedBy, packageName, Release } from './release.ts'
 
 const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 1024 })
 const hexOf = (text = ''): string => Buffer.from(text, 'base64url').toString('hex')

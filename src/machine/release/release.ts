@@ -1,14 +1,23 @@
+import { createPublicKey, verify } from 'node:crypto'
 import { messageOf } from '../../base/errors.ts'
+import type { Family } from '../../base/host-needs.ts'
 import { VERSION } from '../../base/version.ts'
 import { variable } from '../../client/environment.ts'
 import { fetchFile } from '../../system/outgoing-http.ts'
 import { sha256Hex } from '../../system/sha256.ts'
-import { machineProblem, type MachineDeps } from '../machine-parts.ts'
-import { RELEASE_SITE, type ReleaseSite } from './release-site.ts'
-import { isSignedBy } from './signature.ts'
+import { machineProblem, type MachineDeps } from '../machine-deps.ts'
+import { RELEASE_SITE, type ReleaseKey, type ReleaseSite } from './release-site.ts'
 
 const FILE_BYTES_MAX = 256 * 2 ** 20
 const MIRROR = 'SHOAL_RELEASE_URL'
+
+const RPM_CPUS: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' }
+
+/** The head of a signature packet with a length of two bytes, in the old and the new form. */
+const PACKET_TAGS = [0x89, 0xc2]
+const HEAD_BYTES = 3
+/** The expected start of a signature: version 4, binary document, RSA, SHA-256. */
+const SIGNATURE_KIND = Buffer.from([4, 0, 1, 8])
 
 /** The published files of this version. Their checksums must be signed by the built-in key, so any mirror will do. */
 export class Release {
@@ -89,4 +98,39 @@ async function readFile({ ok, status, body }: Response): Promise<Buffer> {
 
 function untrusted(what: string): Error {
   return machineProblem(`${what}: it is damaged or was replaced, and is not used. Try again, or another mirror`)
+}
+
+/** The file name of this version's package, as `npm run package` and releases name it. */
+export function packageName(family: Family, architecture: string): string {
+  return family === 'apt'
+    ? `shoal_${VERSION}_${architecture}.deb`
+    : `shoal-${VERSION}-1.${RPM_CPUS[architecture] ?? architecture}.rpm`
+}
+
+/** Whether a package fits, by its file name. A name without an architecture matches every architecture. */
+export function isPackageFor(name: string, family: Family, architecture: string): boolean {
+  const named = /[_.](amd64|arm64|x86_64|aarch64)\b/.exec(name)?.[1] ?? architecture
+  return name.endsWith('.rpm') === (family === 'dnf') && [architecture, RPM_CPUS[architecture]].includes(named)
+}
+
+/**
+ * Whether `packet` is this key's detached OpenPGP signature of `data` (RFC 4880, 5.2.3). It reads only the form that
+ * a release has, so that neither gpg nor a whole OpenPGP library is needed.
+ */
+export function isSignedBy(key: ReleaseKey, data: Buffer, packet: Buffer): boolean {
+  const body = packet.subarray(HEAD_BYTES)
+  if (!PACKET_TAGS.includes(packet[0] ?? 0) || !body.subarray(0, SIGNATURE_KIND.length).equals(SIGNATURE_KIND))
+    return false
+  const afterField = (at: number): number => (at + 2 > body.length ? body.length : at + 2 + body.readUInt16BE(at))
+  const hashed = body.subarray(0, afterField(SIGNATURE_KIND.length))
+  const trailer = Buffer.from([4, 0xff, 0, 0, 0, 0])
+  trailer.writeUInt32BE(hashed.length, 2)
+  // After the unhashed part come two bytes of the hash, and the number's length in bits.
+  const number = body.subarray(afterField(hashed.length) + 4)
+  // OpenPGP drops the leading zeros of a signature, and gpg prints one before the modulus.
+  const modulus = Buffer.from(key.n.replace(/^(00)+/, ''), 'hex')
+  const signature = Buffer.concat([Buffer.alloc(Math.max(0, modulus.length - number.length)), number])
+  const jwk = { kty: 'RSA', n: modulus.toString('base64url'), e: Buffer.from(key.e, 'hex').toString('base64url') }
+  const publicKey = createPublicKey({ key: jwk, format: 'jwk' })
+  return verify('sha256', Buffer.concat([data, hashed, trailer]), publicKey, signature)
 }

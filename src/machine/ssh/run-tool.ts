@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { runProgram, isStartError, type ProgramResult } from '../../system/run-program.ts'
-import type { MachineDeps } from '../machine-parts.ts'
+import type { MachineDeps } from '../machine-deps.ts'
 
 /** Runs ssh or another program that the user must have installed. @throws ShoalError `program-missing` */
 export async function runTool(

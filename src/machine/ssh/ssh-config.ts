@@ -1,5 +1,5 @@
 import { homedir } from 'node:os'
-import type { MachineDeps } from '../machine-parts.ts'
+import type { MachineDeps } from '../machine-deps.ts'
 import { runTool } from './run-tool.ts'
 import { loginArguments, type SshTarget } from './ssh-target.ts'
 

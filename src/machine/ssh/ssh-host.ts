@@ -8,19 +8,20 @@ import { ApiClient } from '../../client/api-client.ts'
 import { shellQuote } from '../../client/shell-quote.ts'
 import { makeSocketFolder } from '../../client/socket-folder.ts'
 import { STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
-import { machineProblem, type MachineDeps } from '../machine-parts.ts'
-import { loginError } from './login-error.ts'
+import { machineProblem, type MachineDeps } from '../machine-deps.ts'
+import { TEXT as DIAL } from '../scripts/dial.sh.js'
+import { TEXT as GREETING } from '../scripts/greeting.sh.js'
 import { programMissing, runTool } from './run-tool.ts'
 import { describeTarget, loginArguments, type SshTarget } from './ssh-target.ts'
 import { withArguments } from './with-arguments.ts'
-import { TEXT as GREETING } from '../scripts/greeting.sh.js'
-import { TEXT as DIAL } from '../scripts/dial.sh.js'
 
 export const SHOAL_SOCKET = '/run/shoal.sock'
 const CONNECT_SECONDS = 20
 const TIMEOUTS = [`ConnectTimeout=${CONNECT_SECONDS}`, 'ServerAliveInterval=15']
 
-export interface LoginOptions {
+const HOST_KEY_CHANGED = /REMOTE HOST IDENTIFICATION HAS CHANGED|has changed and you have requested strict checking/
+
+interface LoginOptions {
   /** Accept an unknown host key: only for a machine that a driver has just created. */
   readonly isNew?: boolean
   /** Fail instead of asking for passwords. */
@@ -167,4 +168,65 @@ function readGreeting(output: string, name: string): Login {
         `echo '${user} ALL=(ALL) NOPASSWD: ALL' | sudo tee /etc/sudoers.d/shoal`,
     )
   return { user, hasSudo: root === 'sudo', hostname, sshAddress }
+}
+
+export class HostKeyChangedError extends ShoalError {}
+
+/** Messages of OpenSSH's client, and what to do about each. */
+const REMEDIES: readonly (readonly [RegExp, (target: SshTarget, login: string) => string])[] = [
+  [
+    HOST_KEY_CHANGED,
+    ({ host, port }) =>
+      'its host key differs from the known one. If the host was reinstalled, compare the fingerprint with its ' +
+      `console and remove the old key: ssh-keygen -R '${port === undefined ? host : `[${host}]:${port}`}'`,
+  ],
+  [/Host key verification failed/, (_, login) => `its host key is unknown. Check and accept it once: ssh ${login}`],
+  [/Permission denied/, (_, login) => `the login was refused. Check the user, and ${keyRemedy(login)}`],
+  [/Could not resolve hostname/, () => 'its name is neither in DNS nor in ~/.ssh/config'],
+]
+
+function keyRemedy(login: string): string {
+  if (process.platform !== 'win32') return `add your key: ssh-copy-id ${login}`
+  return (
+    "add your public key to the host's ~/.ssh/authorized_keys. On Windows each step logs in again, so a password " +
+    'does not do, and a key with a passphrase must be in the agent (ssh-add)'
+  )
+}
+
+/** Explains a failed login. @param stderr the error output of ssh, whose last lines are quoted */
+function loginError(target: SshTarget, stderr: string): ShoalError {
+  const { port, ...account } = target
+  const login = `${port === undefined ? '' : `-p ${port} `}${describeTarget(account)}`
+  const remedy =
+    REMEDIES.find(([pattern]) => pattern.test(stderr))?.[1](target, login) ??
+    `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`
+  const lines = stderr.trim().split(/\r?\n/).slice(-2)
+  const message = `${describeTarget(target)}: ${remedy}\n${lines.map(line => `  ssh said: ${line}`).join('\n')}`
+  const LoginError = HOST_KEY_CHANGED.test(stderr) ? HostKeyChangedError : ShoalError
+  return new LoginError('unavailable', 'ssh-login-failed', message)
+}
+
+/** The open SSH connections of a command, one per target. */
+export class Logins implements AsyncDisposable {
+  readonly #deps: MachineDeps
+  readonly #hosts: SshHost[] = []
+
+  constructor(deps: MachineDeps) {
+    this.#deps = deps
+  }
+
+  /** Opens or reuses a connection. Call it for one host at a time, so that password prompts do not interleave. */
+  async open(target: SshTarget, options: LoginOptions = {}): Promise<SshHost> {
+    const open = this.#hosts.find(host => describeTarget(host.target) === describeTarget(target))
+    return open ?? this.keep(await SshHost.open(target, this.#deps, options))
+  }
+
+  keep(host: SshHost): SshHost {
+    this.#hosts.push(host)
+    return host
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const host of this.#hosts) await host[Symbol.asyncDispose]()
+  }
 }

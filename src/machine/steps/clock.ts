@@ -1,5 +1,5 @@
 import { installCommand, type Family } from '../../base/host-needs.ts'
-import { machineProblem, type MachineDeps } from '../machine-parts.ts'
+import { machineProblem, type MachineDeps } from '../machine-deps.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts } from './host-facts.ts'
 

@@ -1,8 +1,14 @@
+import { poll } from '../../base/async/poll.ts'
 import { familyOf, parseIp, parseIpSubnet, subnetHas } from '../../base/ip-address.ts'
-import { refuse } from '../machine-parts.ts'
+import { machineProblem, refuse, type MachineDeps } from '../machine-deps.ts'
+import type { SshHost } from '../ssh/ssh-host.ts'
+import { readFacts, type HostFacts } from './host-facts.ts'
 
 /** RFC 1918, shared address space (RFC 6598, as in Tailscale), and unique local addresses. */
 const PRIVATE_SUBNETS = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', 'fc00::/7']
+
+const PRIVATE_ADDRESS_TIMEOUT_MS = 120_000
+const POLL_MS = 2000
 
 export interface HostAddresses {
   readonly name: string
@@ -56,4 +62,30 @@ export function isInSubnet(address: string, subnet: string): boolean {
 
 export function withPort(address: string, port: number): string {
   return `${familyOf(address) === 6 ? `[${address}]` : address}:${port}`
+}
+
+/**
+ * Waits until the machine has its provider's private address. Hetzner attaches the network separately from the boot,
+ * sometimes late or never. The public address is no substitute, since the driver's firewall closes the cluster's ports
+ * there.
+ * @returns the host's facts, including the address
+ * @throws ShoalError `machine-problems`
+ */
+export async function awaitPrivateAddress(
+  host: SshHost,
+  address: string,
+  { clock, signal, report }: Omit<MachineDeps, 'environment'>,
+): Promise<HostFacts> {
+  const { hostname } = host
+  report(hostname, 'reach', `waiting for its private address ${address}`)
+  const probe = async (): Promise<HostFacts | false> => {
+    const facts = await readFacts(host)
+    return facts.addresses.includes(address) && facts
+  }
+  const facts = await poll(probe, { clock, signal, intervalMs: POLL_MS, timeoutMs: PRIVATE_ADDRESS_TIMEOUT_MS })
+  if (facts !== undefined) return facts
+  throw machineProblem(
+    `${hostname}: its provider gave it the private address ${address}, but no interface has that after ` +
+      `${PRIVATE_ADDRESS_TIMEOUT_MS / 1000} s. Run "shoal machine stop ${hostname}": the next start attaches the network again`,
+  )
 }

@@ -2,9 +2,8 @@ import type { SwarmInfo } from '../../api/engine/engine-json.ts'
 import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
 import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, openManager } from '../cluster.ts'
 import type { KnownMachines } from '../known-machines.ts'
-import { machineProblem, refuse, waitFor, type MachineDeps } from '../machine-parts.ts'
-import type { Logins } from '../ssh/logins.ts'
-import type { SshHost } from '../ssh/ssh-host.ts'
+import { machineProblem, refuse, waitFor, type MachineDeps } from '../machine-deps.ts'
+import type { Logins, SshHost } from '../ssh/ssh-host.ts'
 
 /** The cluster that hosts are added to. */
 export interface TargetCluster {

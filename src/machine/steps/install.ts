@@ -1,15 +1,20 @@
 import { createReadStream, statSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
+import { messageOf } from '../../base/errors.ts'
 import type { Family } from '../../base/host-needs.ts'
 import { NODE_LIMIT_MS } from '../cluster.ts'
-import { waitFor, type MachineDeps } from '../machine-parts.ts'
+import { machineProblem, waitFor, type MachineDeps } from '../machine-deps.ts'
+import { TEXT as APT_IS_LOCKED } from '../scripts/apt-is-locked.sh.js'
+import { TEXT as INSTALL } from '../scripts/install-package.sh.js'
+import { TEXT as PACKAGE_MANAGER } from '../scripts/package-manager.sh.js'
+import { TEXT as REPLACE_SETTINGS } from '../scripts/replace-settings.sh.js'
+import { TEXT as START_DAEMON } from '../scripts/start-daemon.sh.js'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { withArguments } from '../ssh/with-arguments.ts'
 import type { HostFacts } from './host-facts.ts'
 import type { Packages } from './packages.ts'
-import { TEXT as APT_IS_LOCKED } from '../scripts/apt-is-locked.sh.js'
-import { TEXT as INSTALL } from '../scripts/install-package.sh.js'
-import { TEXT as PACKAGE_MANAGER } from '../scripts/package-manager.sh.js'
-import { TEXT as START_DAEMON } from '../scripts/start-daemon.sh.js'
+
+const SETTINGS_FILE = '/etc/shoal/daemon.json'
 
 /** Reads a package of that size from standard input, and installs it. */
 export function installScript(family: Family, bytes: number): string {
@@ -40,4 +45,36 @@ export async function startDaemon(host: SshHost, deps: MachineDeps): Promise<voi
     await host.run('systemctl -q is-active shoal.service')
     return host.api().get('/version')
   })
+}
+
+/** Keys of daemon.json. */
+export type DaemonSettings = Readonly<Record<string, unknown>>
+
+/** Lists are joined, other values replaced. */
+export function mergeSettings(present: DaemonSettings, wanted: DaemonSettings): DaemonSettings {
+  const merged = Object.entries(wanted).map(([key, value]) => {
+    const old = present[key]
+    const isList = Array.isArray(old) && Array.isArray(value)
+    return [key, isList ? [...new Set<unknown>([...(old as unknown[]), ...(value as unknown[])])] : value] as const
+  })
+  return { ...present, ...Object.fromEntries(merged) }
+}
+
+/**
+ * Adds settings to the host's daemon.json and restarts the daemon, if they are new and valid.
+ * @returns whether they were new
+ */
+export async function applySettings(host: SshHost, wanted: DaemonSettings): Promise<boolean> {
+  if (Object.keys(wanted).length === 0) return false
+  const text = await host.run(`[ ! -e ${SETTINGS_FILE} ] || cat ${SETTINGS_FILE}`)
+  let present: DaemonSettings
+  try {
+    present = JSON.parse(text || '{}') as DaemonSettings
+  } catch (error) {
+    throw machineProblem(`${host.hostname}: ${SETTINGS_FILE} is not plain JSON (${messageOf(error)}). Edit it by hand`)
+  }
+  const merged = mergeSettings(present, wanted)
+  if (isDeepStrictEqual(merged, present)) return false
+  await host.run(withArguments(REPLACE_SETTINGS, SETTINGS_FILE), { input: `${JSON.stringify(merged, undefined, 2)}\n` })
+  return true
 }

@@ -1,6 +1,8 @@
-import { onAll, refuse, type MachineDeps } from '../machine-parts.ts'
-import { openFirewallScript } from './firewall.ts'
-import { describeBlocked, probePorts, type Peer, type Port } from './ports.ts'
+import { familyOf } from '../../base/ip-address.ts'
+import { onAll, refuse, type MachineDeps } from '../machine-deps.ts'
+import { TEXT as OPEN_FIREWALL } from '../scripts/open-firewall.sh.js'
+import { withArguments } from '../ssh/with-arguments.ts'
+import { describeBlocked, probePorts, type Peer, type Port } from './probe-ports.ts'
 
 export const SWARM_PORT = 2377
 export const VXLAN_PORT = 4789
@@ -51,4 +53,19 @@ export async function openPorts(
   for (const peer of peers)
     if (peer.isNew && !blocked.some(({ to }) => to === peer)) deps.report(peer.host.hostname, 'ports', ports.join(', '))
   refuse(blocked.map(each => describeBlocked(each, mayOpen)))
+}
+
+export interface Opening {
+  /** An address or a subnet. */
+  readonly from: string
+  readonly port: Port
+}
+
+/**
+ * A script that opens ports in ufw, firewalld, or the chain `inet filter input` of nftables.conf, now and for later
+ * boots. Prints which of them it found.
+ */
+export function openFirewallScript(openings: readonly Opening[]): string {
+  const words = openings.flatMap(({ from, port }) => [familyOf(from), from, ...port.split('/')])
+  return withArguments(OPEN_FIREWALL, ...words)
 }

@@ -1,3 +1,6 @@
+import { X509Certificate } from 'node:crypto'
+import { AsnConvert } from '@peculiar/asn1-schema'
+import { AuthorityKeyIdentifier, Certificate, id_ce_authorityKeyIdentifier } from '@peculiar/asn1-x509'
 import type * as Acme from 'acme-client'
 import {
   CertificateRefusal,
@@ -9,6 +12,7 @@ import {
 } from '../../base/certificate-authority.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import { retryAfterMsOf } from '../../base/retry-after.ts'
 import { agentFor } from '../../system/outgoing-http.ts'
 import { proxyUnlessNear, type Proxies } from '../../system/proxy-rules.ts'
 import { sha256 } from '../../system/sha256.ts'
@@ -16,7 +20,6 @@ import { SystemClock } from '../clock/system-clock.ts'
 import { loadAcmeLibrary, type AcmeLibrary } from './acme-library.ts'
 import { runOrder } from './acme-order.ts'
 import { orderByLego } from './lego.ts'
-import { certificateIdOf, fetchRenewalInfo } from './renewal-info.ts'
 
 /** The maximum length of a common name in X.509. */
 const COMMON_NAME_MAX = 64
@@ -172,4 +175,35 @@ function hasAccount(client: Acme.Client): boolean {
   } catch {
     return false
   }
+}
+
+interface RenewalInfoResponse {
+  readonly suggestedWindow?: { readonly start?: string; readonly end?: string }
+  readonly explanationURL?: string
+}
+
+/** The id of the first certificate in PEM; undefined if it does not name its issuer's key. */
+function certificateIdOf(pem: string): string | undefined {
+  const { extensions, serialNumber } = AsnConvert.parse(new X509Certificate(pem).raw, Certificate).tbsCertificate
+  const extension = extensions?.find(({ extnID }) => extnID === id_ce_authorityKeyIdentifier)
+  const key = extension && AsnConvert.parse(extension.extnValue, AuthorityKeyIdentifier).keyIdentifier
+  return key && [key.buffer, serialNumber].map(bytes => Buffer.from(bytes).toString('base64url')).join('.')
+}
+
+/** Fetches a certificate's ACME Renewal Information (RFC 9773). @param url `renewalInfo` of the directory */
+async function fetchRenewalInfo(
+  { axios }: AcmeLibrary,
+  url: string,
+  certificateId: string,
+  { nowMs, signal }: { readonly nowMs: number; readonly signal: AbortSignal },
+): Promise<RenewalInfo> {
+  const { data, headers } = await axios.get<RenewalInfoResponse | null>(`${url.replace(/\/$/, '')}/${certificateId}`, {
+    signal,
+    validateStatus: null,
+  })
+  const startMs = Date.parse(data?.suggestedWindow?.start ?? '')
+  const endMs = Date.parse(data?.suggestedWindow?.end ?? '')
+  if (!(startMs < endMs)) throw new CertificateRefusal('the authority suggests no valid renewal window')
+  const retryAfterMs = retryAfterMsOf(headers['retry-after'], nowMs)
+  return { startMs, endMs, retryAfterMs, explanationUrl: data?.explanationURL }
 }

@@ -5,7 +5,7 @@ import { lstat, mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 
 import { join } from 'node:path'
 import { CertificateRefusal, type AcmeAccount, type DnsProvider } from '../../base/certificate-authority.ts'
 import { installRemedy } from '../../base/host-remedies.ts'
-import { isAtLeast } from '../../base/version-order.ts'
+import { isAtLeast } from '../../base/host-needs.ts'
 import { hostFamily } from '../../system/host-family.ts'
 import { proxyEnvironment, type Proxies } from '../../system/proxy-rules.ts'
 import { isStartError, runProgram, STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { SourceMap } from 'node:module'
 import test from 'node:test'
-import { findOrigin, type SourceMapFile } from './find-origin.ts'
+import { findOrigin, type SourceMapFile } from './source-lines.ts'
 
 test("every mapped place of a compiled file has the origin that Node's SourceMap finds", () => {
-  const file = new URL('./find-origin.js', import.meta.url)
+  const file = new URL('./source-lines.js', import.meta.url)
   const payload = JSON.parse(readFileSync(new URL(`${file.href}.map`), 'utf8')) as SourceMap['payload'] & SourceMapFile
   const nodes = new SourceMap(payload)
   let compared = 0

@@ -1,3 +1,4 @@
+import koffi from 'koffi'
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { Heap } from './buffer-collector.ts'
 
@@ -34,4 +35,10 @@ export class HeapTrimmer implements AsyncDisposable {
       this.#heap.afterFullCollection(this.#collected)
     })
   }
+}
+
+/** malloc_trim(3), which returns the C library's free memory to the kernel. */
+export function mallocTrim(): () => void {
+  const trim = koffi.load('libc.so.6').func('int malloc_trim(size_t kept)')
+  return () => void trim(0)
 }

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Timer } from '../../base/clock.ts'
-import { alignedInterval } from './aligned-interval.ts'
+import { alignedInterval } from './timers.ts'
 import { ALIVE_NOTE_MS } from './rpc-limits.ts'
 
 interface PeerActivity {

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import type tls from 'node:tls'
 import type { Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { alignedInterval } from './aligned-interval.ts'
+import { alignedInterval } from './timers.ts'
 import type { CredentialsSource } from './credentials-source.ts'
 import { MESSAGE_PROTOCOL } from './message-protocol.ts'
 

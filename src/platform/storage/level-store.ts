@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Level } from 'level'
 import { diskFullMessage, hasCode, isDiskFull, messageOf, ShoalError } from '../../base/errors.ts'
-import { itemsPerTurn } from '../../base/async/items-per-turn.ts'
+import { itemsPerTurn } from '../../base/async/event-loop-turns.ts'
 import type { KvStore, KvWrite } from '../../base/storage.ts'
 
 type Database = Level<string, Uint8Array>

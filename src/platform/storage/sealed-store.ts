@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ShoalError } from '../../base/errors.ts'
-import { itemsPerTurn } from '../../base/async/items-per-turn.ts'
+import { itemsPerTurn } from '../../base/async/event-loop-turns.ts'
 import type { KvStore, KvWrite } from '../../base/storage.ts'
 import { Sealer, unseal, type LogKey } from './log-seal.ts'
 import { KEY_ID_BYTES } from './segment-format.ts'

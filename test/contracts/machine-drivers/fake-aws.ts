@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { signPost } from '../../../src/machine/drivers/aws/signature.ts'
+import { signPost } from '../../../src/machine/drivers/aws/connect.ts'
 import { describeCatalog } from './aws-catalog.ts'
 import { FakeCloud, pageOf, SECRET, type FakeRequest, type FakeResponse } from './fake-cloud.ts'
 

@@ -3,8 +3,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcHandler, RpcServer } from '../../../../src/base/rpc.ts'
 import { BUILD_HEADER } from '../control/llb-bridge.ts'
 import { rowOf } from '../control/option-table.ts'
-import { enforceDecision } from './check-requests.ts'
-import { METHODS } from './decisions.ts'
+import { enforceDecision, METHODS } from './decisions.ts'
 
 /** Clients make ids of 25 characters. */
 const ID_LENGTH_MAX = 128

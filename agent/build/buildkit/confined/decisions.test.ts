@@ -10,9 +10,16 @@ import { OUTPUT_OPTIONS } from '../../export/output.ts'
 import { BuildkitService, type BuildkitDeps } from '../control/buildkit-service.ts'
 import { BUILD_HEADER } from '../control/llb-bridge.ts'
 import { FRONTEND_OPTIONS } from '../frontend/frontend-options.ts'
-import { checkDeployerFrontend, checkDeployerSolve } from './check-requests.ts'
+import {
+  checkDeployerFrontend,
+  checkDeployerSolve,
+  EXPORTERS,
+  FRONTEND_FIELDS,
+  METHODS,
+  OPTIONS,
+  SOLVE_FIELDS,
+} from './decisions.ts'
 import { confinedServer } from './confined-server.ts'
-import { EXPORTERS, FRONTEND_FIELDS, METHODS, OPTIONS, SOLVE_FIELDS } from './decisions.ts'
 
 const REFUSED = { code: 'out-of-scope' }
 const LLB = { def: [Buffer.from('x')] }

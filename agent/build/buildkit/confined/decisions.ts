@@ -1,14 +1,17 @@
+import { CLUSTER_ALIAS_OPTION, CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import type { FrontendSolveRequest } from '../../../../src/api/generated/buildkit/gateway.ts'
-import { CLUSTER_ALIAS_OPTION, CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
-import { NO_REPOSITORIES } from '../../deployer-refusal.ts'
+import { NO_REPOSITORIES, notForDeployers } from '../../deployer-refusal.ts'
+import { outputType } from '../../export/output.ts'
+import { rowOf } from '../control/option-table.ts'
+import type { FrontendOptions } from '../frontend/frontend-request.ts'
 
 /**
  * Whether a deployer's build may use a feature. The tables allow only what `shoal up` needs, and anything without a row
  * is refused.
  */
-export type Decision<T = string> = 'allowed' | Refusal<T>
-export type Decisions<T = string> = Readonly<Record<string, Decision<T>>>
+type Decision<T = string> = 'allowed' | Refusal<T>
+type Decisions<T = string> = Readonly<Record<string, Decision<T>>>
 
 export interface Refusal<T> {
   /** The feature's name in the error message. Defaults to the name of the field, option or method. */
@@ -167,6 +170,37 @@ export const EXPORTERS: Decisions<Readonly<Record<string, string>>> = {
 }
 
 /** Whether a field of a message has its default. */
-export function isEmpty(value: unknown): boolean {
+function isEmpty(value: unknown): boolean {
   return typeof value === 'object' && value !== null ? Object.keys(value).length === 0 : !value
+}
+
+/** @throws `out-of-scope` (permission-denied) */
+export function checkDeployerSolve(request: ControlSolveRequest): void {
+  checkOptions(request.frontendAttrs)
+  checkFields(request, SOLVE_FIELDS)
+  for (const { type, attrs } of request.exporters)
+    enforceDecision(rowOf(outputType(type), EXPORTERS), attrs, `an output of type ${type}`)
+}
+
+/** @throws `out-of-scope` (permission-denied) */
+export function checkDeployerFrontend(request: FrontendSolveRequest): void {
+  checkOptions(request.frontendOpt)
+  checkFields(request, FRONTEND_FIELDS)
+  if (!request.frontendOpt[CLUSTER_IMAGE_OPTION]) throw notForDeployers('another client', 'build with "shoal up"')
+}
+
+/** @throws `out-of-scope` (permission-denied) */
+export function enforceDecision<T>(decision: Decision<T> | undefined, value: T, name: string): void {
+  if (decision === 'allowed' || decision?.unless?.(value) === true) return
+  throw notForDeployers(decision?.what ?? name, decision?.remedy)
+}
+
+function checkOptions(options: FrontendOptions): void {
+  for (const [name, value] of Object.entries(options))
+    enforceDecision(rowOf(name, OPTIONS), value, `the option ${name}`)
+}
+
+function checkFields(message: object, fields: Decisions<never>): void {
+  for (const [name, value] of Object.entries(message))
+    if (!isEmpty(value)) enforceDecision(rowOf(name, fields), value as never, `the field ${name}`)
 }

@@ -1,6 +1,7 @@
 import { parseReference, referenceKey, splitRepository } from '../../../../src/api/engine/image-reference.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
 import { Limiter } from '../../../../src/base/async/limiter.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import { sha256Digest } from '../../../../src/system/sha256.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import { parseImageConfig } from '../../../engine/image/image-config.ts'
 import type { LayerStore } from '../../../engine/image/layer-store.ts'
@@ -10,13 +11,14 @@ import { digester } from '../../../engine/registry/digest.ts'
 import { parseManifest, type Descriptor } from '../../../engine/registry/manifest.ts'
 import { platformManifest } from '../../../engine/registry/platform-manifest.ts'
 import type { RepositoryClient } from '../../../engine/registry/repository-client.ts'
-import { sha256Digest } from '../../../../src/system/sha256.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { credentialsFor } from '../session/credentials.ts'
-import { PerStackCache } from './stack-memory.ts'
 
 const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 const DOWNLOADS_MAX = 3
+
+/** Limit of a PerStackCache across all stacks. The least recently written entry is evicted. */
+const ENTRIES_MAX = 4_096
 
 export interface BaseImageQuery {
   readonly stack: string
@@ -127,4 +129,20 @@ async function fetchLayer(diffId: string, blob: Descriptor, source: Source, laye
 
 function notBuiltFor(platform: Platform): ShoalError {
   return new ShoalError('not-found', 'no-matching-manifest', `the image was not built for ${platformText(platform)}`)
+}
+
+/** An in-memory record of what each stack's builds have proved that they may access. */
+export class PerStackCache<T> {
+  readonly #entries = new Map<string, T>()
+
+  get(stack: string, key: string): T | undefined {
+    return this.#entries.get(`${stack}:${key}`)
+  }
+
+  set(stack: string, key: string, value: T): void {
+    this.#entries.delete(`${stack}:${key}`)
+    this.#entries.set(`${stack}:${key}`, value)
+    const [oldest = ''] = this.#entries.keys()
+    if (this.#entries.size > ENTRIES_MAX) this.#entries.delete(oldest)
+  }
 }

@@ -1,14 +1,14 @@
 import { open, readdir, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { SentFile } from '../../../../src/api/generated/buildkit/filesync.ts'
-import { LLBBRIDGE_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
+import type { SentFile } from '../../../../src/api/generated/buildkit/filesync.ts'
+import type { BuildCapability } from '../../../../src/api/generated/buildkit/gateway.ts'
+import { LLBBRIDGE_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { unaryHandler, type RpcContext, type RpcServer } from '../../../../src/base/rpc.ts'
 import { resolveInRoot } from '../../../engine/runtime/path-in-root.ts'
 import { goMode } from '../session/go-file-mode.ts'
-import { FRONTEND_CAPABILITIES, OPERATION_CAPABILITIES } from './capabilities.ts'
 import { runInBuild, type ClientBuild, type ClientBuilds } from './client-builds.ts'
 import { keepingUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
@@ -18,6 +18,54 @@ import { solveFrontend, type SolveDeps } from './solve-frontend.ts'
 export const BUILD_HEADER = 'buildkit-controlapi-buildid'
 /** Clients take no larger messages. */
 const READ_BYTES_MAX = 12 * 1024 * 1024
+
+/** Capabilities advertised to clients, which rely on each one (docs/architecture/images-and-build.md). */
+const FRONTEND_CAPABILITIES = enabled([
+  'solve.base',
+  'return',
+  'returnmap',
+  'proto.refarray',
+  'gateway.solve.metadata',
+  'gateway.evaluate',
+  'reference.output',
+  'frontend.inputs',
+  'frontend.caps',
+  'importcaches',
+  'readfile',
+  'readdir',
+  'statfile',
+])
+
+const OPERATION_CAPABILITIES = enabled([
+  'source.local',
+  'source.local.includepatterns',
+  'source.local.excludepatterns',
+  'source.image',
+  'source.git',
+  'source.git.fullurl',
+  'source.git.keepgitdir',
+  'source.git.subdir',
+  'source.git.checksum',
+  'source.git.skipsubmodules',
+  'source.git.mountsshsock',
+  'source.git.knownsshhosts',
+  'source.http',
+  'source.policy',
+  'source.policy.session',
+  // Only to unpack a source.
+  'file.base',
+  'exec.meta.base',
+  'exec.meta.linux.resources',
+  'platform',
+  'meta.description',
+  'constraints',
+  'exporter.multiple',
+  'exporter.image.attestations',
+  'gc.freespacefilter',
+  // Advertised only so that they can be refused: otherwise buildx silently drops such caches.
+  'cache.gha',
+  'cache.s3',
+])
 
 export interface BridgeDeps extends SolveDeps {
   readonly builds: ClientBuilds
@@ -131,4 +179,8 @@ async function orMissing<T>(path: string, work: () => Promise<T>): Promise<T> {
     if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error
     throw new ShoalError('not-found', 'no-such-path', `open ${path}: no such file or directory`, { cause: error })
   }
+}
+
+function enabled(ids: readonly string[]): readonly BuildCapability[] {
+  return ids.map(id => ({ id, enabled: true }))
 }

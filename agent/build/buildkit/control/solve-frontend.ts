@@ -1,23 +1,24 @@
-import type { FrontendSolveRequest, FrontendSolveResponse } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
+import type {
+  BuildDefinition,
+  FrontendSolveRequest,
+  FrontendSolveResponse,
+} from '../../../../src/api/generated/buildkit/gateway.ts'
 import { abortable } from '../../../../src/base/async/abort.ts'
-import { checkSyntax } from '../../../dockerfile/syntax.ts'
+import { checkSyntax } from '../../../dockerfile/directives.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import { CacheExchange } from '../../export/cache/cache-exchange.ts'
-import { readCacheSource } from '../../export/cache/cache-place.ts'
+import { readCacheSource } from '../../export/cache/cache-options.ts'
 import { readProvenance } from '../../export/provenance.ts'
-import { checkDeployerFrontend } from '../confined/check-requests.ts'
+import { checkDeployerFrontend } from '../confined/decisions.ts'
 import { buildPlatforms } from '../frontend/build-platforms.ts'
-import { sourceOf } from '../frontend/definition.ts'
-import { describeDockerfile } from '../frontend/describe-dockerfile.ts'
+import { builtImageId, sourceOf } from '../frontend/llb-definition.ts'
+import { clientSecretAccess, describeDockerfile } from '../frontend/frontend.ts'
 import { checkFrontendOptions } from '../frontend/frontend-options.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
-import { clientSecretAccess } from '../frontend/frontend.ts'
 import { openSource } from '../frontend/open-folder.ts'
-import { BuildPolicy } from '../policy/build-policy.ts'
-import { checkSourceOfDefinition, applyPolicyToContexts } from '../policy/policed-contexts.ts'
-import { resolveImage } from '../policy/resolve-image.ts'
+import { BuildPolicy, resolveImage } from '../policy/build-policy.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
 import type { Confined, FindClusterImage } from './cluster-build.ts'
@@ -128,4 +129,34 @@ function openExchange(request: FrontendSolveRequest, { build, terms, client, eng
 export function redactedOptions(options: FrontendOptions): FrontendOptions {
   const entries = Object.entries(options).filter(([name]) => name !== 'cache-imports')
   return Object.fromEntries(entries.map(([name, value]) => [name, value.replace(/^(\w+:\/\/)[^/@]*@/, '$1')]))
+}
+
+/**
+ * Asks a policy about the contexts that a build's options name. Images and the client's folders are decided when they
+ * are opened.
+ * @returns the options with the addresses to use
+ */
+async function applyPolicyToContexts(
+  options: FrontendOptions,
+  inputs: Readonly<Record<string, BuildDefinition>>,
+  policy: BuildPolicy,
+): Promise<FrontendOptions> {
+  for (const input of Object.values(inputs)) await checkSourceOfDefinition(input, policy)
+  const converted = { ...options }
+  for (const [name, value] of Object.entries(options)) {
+    if (!/^context(:|$)/.test(name) || /^(docker-image:|local:|input:|$)/.test(value)) continue
+    if (value.startsWith('oci-layout://')) {
+      await policy.check({ identifier: value, attrs: {} })
+      continue
+    }
+    const { address, checksum } = await policy.address({ address: value, checksum: undefined })
+    if (checksum !== undefined) throw notSupported(`a policy that converts the context ${value} to one with a checksum`)
+    converted[name] = address
+  }
+  return converted
+}
+
+async function checkSourceOfDefinition(definition: BuildDefinition, policy: BuildPolicy): Promise<void> {
+  const { identifier, attrs } = sourceOf(definition)
+  if (builtImageId({ identifier, attrs }) === undefined) await policy.check({ identifier, attrs })
 }

@@ -1,14 +1,16 @@
 import type { BuildExporter, ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import type { SourceRules } from '../../../../src/api/generated/buildkit/policy.ts'
-import { readCacheTarget, type CacheTarget } from '../../export/cache/cache-place.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import { readCacheTarget, type CacheTarget } from '../../export/cache/cache-options.ts'
 import { readOutput, type Output } from '../../export/output.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
-import { readEntitlements } from './entitlements.ts'
 import { refuseUnknownFields } from './known-fields.ts'
 import { badOption, notSupported } from './option-table.ts'
 
 /** BuildKit's latest compatibility version. Older ones ask for the exact image bytes of old BuildKit releases. */
 const COMPATIBILITY_VERSION = 30
+
+const KNOWN_ENTITLEMENTS: readonly string[] = ['network.host', 'security.insecure', 'device']
 
 /** A build's settings, from its Control.Solve request. */
 export interface BuildTerms {
@@ -79,4 +81,23 @@ function inRegistry(ref: string, attrs: BuildExporter['attrs'] = {}): BuildExpor
 function distinct(caches: readonly BuildExporter[]): readonly BuildExporter[] {
   const keyOf = ({ type, attrs }: BuildExporter): string => JSON.stringify([type, Object.entries(attrs).sort()])
   return [...new Map(caches.map(place => [keyOf(place), place])).values()]
+}
+
+/**
+ * Checks what a client grants its build with --allow. @param allowed what the daemon's configuration lets it grant
+ * @throws `bad-parameter` (invalid-argument), `entitlement-denied` (permission-denied)
+ */
+function readEntitlements(granted: readonly string[], allowed: readonly string[]): readonly string[] {
+  return granted.map(text => {
+    const [name = ''] = text.split('=', 1)
+    if (!KNOWN_ENTITLEMENTS.includes(name))
+      throw new ShoalError('invalid-argument', 'bad-parameter', `unknown entitlement ${JSON.stringify(text)}`)
+    if (!allowed.includes(name))
+      throw new ShoalError(
+        'permission-denied',
+        'entitlement-denied',
+        `granting entitlement ${name} is not allowed by build daemon configuration (builder.entitlements)`,
+      )
+    return text
+  })
 }

@@ -4,7 +4,7 @@ import type { StoredImage } from '../../../engine/image/image-store.ts'
 import { parsePlatform, platformText } from '../../../engine/image/platform.ts'
 import type { BuiltImage } from '../../export/built-images.ts'
 import { badOption, switchOf } from '../control/option-table.ts'
-import { definitionOf } from './definition.ts'
+import { definitionOf } from './llb-definition.ts'
 import { buildDockerfile, type FrontendDeps } from './frontend.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 

@@ -1,13 +1,12 @@
 import ignore from '@balena/dockerignore'
 import type { BuildRequest } from '../../../../src/api/engine/build-request.ts'
-import { directiveOf } from '../../../dockerfile/directives.ts'
+import { checkSyntax, directiveOf } from '../../../dockerfile/directives.ts'
 import { lintDockerfile, type BaseImage, type LintContext } from '../../../dockerfile/lint/lint-dockerfile.ts'
-import { checkSyntax } from '../../../dockerfile/syntax.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
 import { parsePlatform } from '../../../engine/image/platform.ts'
 import { readMountFields } from '../../run/mount-fields.ts'
 import { StepError } from '../../stages/step-error.ts'
-import { targetPlatform } from '../../stages/target-platform.ts'
+import { targetPlatform } from '../../stages/stage-planner.ts'
 import type { ProgressStep } from '../control/build-progress.ts'
 
 /** Each warning carries the whole Dockerfile, for `docker --debug build`, until the copies total this size. */

@@ -1,25 +1,35 @@
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gateway.ts'
-import { SECRETS_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
+import { encode } from '../../../../src/api/codec/codec.ts'
 import type { BuildRequest, FolderSource } from '../../../../src/api/engine/build-request.ts'
 import type { BuildSteps } from '../../../../src/api/engine/build-steps.ts'
+import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gateway.ts'
+import { SECRETS_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
+import { DetailedError } from '../../../../src/base/detailed-error.ts'
+import { hasCode, messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import { createHexId } from '../../../../src/base/ids.ts'
+import { DockerfileError } from '../../../dockerfile/dockerfile-error.ts'
+import { answerSubrequest, isSubrequest } from '../../../dockerfile/subrequest.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
+import { lentFolder } from '../../stages/source-folders.ts'
+import { StepError } from '../../stages/step-error.ts'
 import { holdResult, type ClientBuild } from '../control/client-builds.ts'
 import { clusterRequest, type Confined, type FindClusterImage } from '../control/cluster-build.ts'
 import { openAgentSocket } from '../session/agent-socket.ts'
 import { credentialsFor } from '../session/credentials.ts'
-import { unlessMissing } from '../session/unless-missing.ts'
-import { checkDefinition, type HostImages } from './check-definition.ts'
-import { lentFolder } from '../../stages/source-folders.ts'
-import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
+import { unlessMissing } from '../session/client-session.ts'
+import { checkDefinition, lintContext, type HostImages } from './check-definition.ts'
+import { frontendRequest, notSupported, type FrontendOptions } from './frontend-request.ts'
 import { importLayouts } from './import-layout.ts'
 import { openMainContext } from './main-context.ts'
-import { openClientFolder, type FolderDeps } from './open-folder.ts'
 import { readNamedContexts } from './named-contexts.ts'
-import { withSourceLocation } from './show-place.ts'
+import { openClientFolder, type FolderDeps } from './open-folder.ts'
+
+/** gRPC's status "unknown", which BuildKit gives failed steps. */
+const GRPC_UNKNOWN = 2
+/** The type by which clients find the lines to print. */
+const SOURCE_TYPE = 'github.com/moby/buildkit/errdefs.Source+json'
 
 export interface FrontendDeps extends HostImages, Pick<FolderDeps, 'client' | 'ownerOf' | 'folderKeyOf'> {
   readonly build: ClientBuild
@@ -101,4 +111,50 @@ export function clientSecretAccess(
       client.posted?.secrets.get(id) ??
       (await unlessMissing(client.unary(SECRETS_RPC.getSecret, { id }, { signal })))?.data,
   }
+}
+
+/**
+ * Answers `docker build --check` and `--call`: nothing is built.
+ * @returns metadata of the result
+ * @throws `not-supported`, `no-dockerfile`, mistakes in the Dockerfile
+ */
+export async function describeDockerfile(
+  { requestid = '', ...options }: FrontendOptions,
+  deps: FrontendDeps,
+  signal: AbortSignal,
+): Promise<Readonly<Record<string, string>>> {
+  if (!isSubrequest(requestid)) throw notSupported(`the request ${requestid} (--call)`)
+  const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
+  const { dockerfile, target } = request
+  const filename = dockerfile === '' ? 'Dockerfile' : dockerfile
+  const folders = { ...deps, ...clientSecretAccess(deps, signal) }
+  const { definition, folder } = await openMainContext(options, folders, signal)
+  await folder?.[Symbol.asyncDispose]()
+  return answerSubrequest(requestid, definition.text, {
+    filename,
+    ...lintContext(definition, request, deps),
+    allStages: target === '',
+  })
+}
+
+/** Adds the lines of the Dockerfile that clients print around a failed instruction. */
+function withSourceLocation(error: unknown, file: { readonly name: string; readonly text: string }): unknown {
+  const line = lineOf(error)
+  if (!(error instanceof ShoalError) || line === undefined) return error
+  const source = {
+    info: { filename: file.name, data: Buffer.from(file.text).toString('base64') },
+    ranges: [{ start: { line }, end: { line } }],
+  }
+  const bytes = encode('BuildError', {
+    code: GRPC_UNKNOWN,
+    message: error.message,
+    details: [{ typeUrl: SOURCE_TYPE, value: Buffer.from(JSON.stringify(source)) }],
+  })
+  return new DetailedError(error.kind, error.code, error.message, { code: GRPC_UNKNOWN, bytes }, { cause: error })
+}
+
+function lineOf(error: unknown): number | undefined {
+  if (error instanceof StepError || error instanceof DockerfileError) return error.line
+  const [, line] = hasCode(error, 'bad-dockerfile') ? (/ line (\d+):/.exec(messageOf(error)) ?? []) : []
+  return line === undefined ? undefined : Number(line)
 }

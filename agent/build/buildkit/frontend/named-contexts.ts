@@ -1,7 +1,7 @@
 import type { FolderSource, NamedContext } from '../../../../src/api/engine/build-request.ts'
 import { parseReference } from '../../../../src/api/engine/image-reference.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { builtImageId, sourceOf } from './definition.ts'
+import { builtImageId, sourceOf } from './llb-definition.ts'
 import { notSupported, type FrontendOptions } from './frontend-request.ts'
 import { keepsGitDir, type MainContextDeps } from './main-context.ts'
 import { openAddress, openClientFolder, openSource } from './open-folder.ts'

@@ -8,7 +8,7 @@ import { download } from '../../copy/download.ts'
 import { receiveRemote, receiveRepository, type RemoteContextParts } from '../../remote-context.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { folderSender, selectionOf, type FilesRequest } from '../session/receive-files.ts'
-import type { Source } from './definition.ts'
+import type { Source } from './llb-definition.ts'
 import { notSupported } from './frontend-request.ts'
 
 /** The pseudo-host in the URL of a context that the client reads from stdin or sends with POST /build. */

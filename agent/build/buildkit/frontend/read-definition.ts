@@ -1,7 +1,11 @@
 import { posix } from 'node:path'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { checkDefinitionSize, DEFINITION_BYTES_MAX, definitionText } from '../../contexts/definition-files.ts'
-import { ignorePatterns } from '../../contexts/ignore-file.ts'
+import {
+  checkDefinitionSize,
+  DEFINITION_BYTES_MAX,
+  definitionText,
+  ignorePatterns,
+} from '../../contexts/definition-files.ts'
 import type { ClientBuild } from '../control/client-builds.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { folderSender } from '../session/receive-files.ts'

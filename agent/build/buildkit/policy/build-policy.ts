@@ -1,19 +1,25 @@
+import { make } from '../../../../src/api/codec/codec.ts'
+import type { RemoteAddress, SourcePolicy } from '../../../../src/api/engine/build-request.ts'
+import { parseReference, splitRepository } from '../../../../src/api/engine/image-reference.ts'
 import type { LlbSource } from '../../../../src/api/generated/buildkit/llb.ts'
 import { POLICY_VERIFIER_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { PolicyQuestion, SourceImageFacts, SourceRules } from '../../../../src/api/generated/buildkit/policy.ts'
-import { make } from '../../../../src/api/codec/codec.ts'
-import type { RemoteAddress, SourcePolicy } from '../../../../src/api/engine/build-request.ts'
-import { parseReference } from '../../../../src/api/engine/image-reference.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import { parsePlatform, platformText, type Platform } from '../../../engine/image/platform.ts'
+import { parseManifest } from '../../../engine/registry/manifest.ts'
+import { platformManifest } from '../../../engine/registry/platform-manifest.ts'
 import { notSupported } from '../control/option-table.ts'
 import type { BuildClient } from '../session/client-session.ts'
-import type { ResolvedImage } from './resolve-image.ts'
+import { credentialsFor } from '../session/credentials.ts'
 import { checkConversion, convertedAddress, sourceOfAddress } from './source-address.ts'
 import { ACTION, badPolicy, denied, isSame, readSourceRules } from './source-rules.ts'
 
 const IMAGE = 'docker-image://'
 /** Limit of round trips (metadata requests and conversions) with the client's verifier for one source. */
 const ROUNDS_MAX = 10
+
+const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
 export interface PolicyDeps {
   readonly rules: readonly SourceRules[]
@@ -116,4 +122,38 @@ function once<T>(known: Map<string, Promise<T>>, key: string, work: () => Promis
   const result = known.get(key) ?? work()
   known.set(key, result)
   return result
+}
+
+/** What a policy may want to know of an image. */
+interface ResolvedImage {
+  readonly isLocal: boolean
+  /** The digest of the manifest or index; undefined for an image that was never in a registry. */
+  readonly digest: string | undefined
+  readonly configDigest: string
+  readonly config: Uint8Array
+}
+
+/** The image that a build would use, without its layers. @param pulls the build asks registries for newer images */
+export async function resolveImage(
+  { name, platform, pulls }: { readonly name: string; readonly platform: Platform; readonly pulls: boolean },
+  { store, registry, architecture }: Pick<BuilderParts, 'store' | 'registry' | 'architecture'>,
+  client: BuildClient,
+  signal: AbortSignal,
+): Promise<ResolvedImage> {
+  const reference = parseReference(name)
+  const local = pulls ? undefined : store.find(name)
+  if (local !== undefined && (local.file.architecture ?? architecture) === platform.architecture) {
+    const known = store.digestsOf(local.id).find(key => key.startsWith(`${reference.repository}@`))
+    const digest = reference.digest ?? known?.replace(/^.*@/, '')
+    return { isLocal: true, digest, configDigest: local.id, config: await store.configBytes(local.id) }
+  }
+  const auth = await credentialsFor(client, splitRepository(reference.repository).domain, signal)
+  return registry.reading(reference, auth, signal, async repository => {
+    const top = await repository.manifest(reference.digest ?? reference.tag ?? 'latest', signal)
+    const manifest = await platformManifest(parseManifest(top.bytes, top.mediaType), platform, repository, signal)
+    if (manifest === undefined)
+      throw new ShoalError('not-found', 'no-matching-manifest', `${name} has no image for ${platformText(platform)}`)
+    const config = await repository.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)
+    return { isLocal: false, digest: top.digest, configDigest: manifest.config.digest, config }
+  })
 }

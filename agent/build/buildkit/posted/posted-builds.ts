@@ -1,15 +1,15 @@
 import type { Readable } from 'node:stream'
-import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import { encode } from '../../../../src/api/codec/codec.ts'
-import type { BuildMessage, PostedBuild } from '../../../../src/api/engine/build-request.ts'
+import type { BuildMessage, BuildRequest, PostedBuild } from '../../../../src/api/engine/build-request.ts'
+import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import { abortable } from '../../../../src/base/async/abort.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { createHexId } from '../../../../src/base/ids.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
-import type { ExportAnswer } from '../../export/export-parts.ts'
+import { createDeferred } from '../../../engine/runtime/deferred.ts'
+import type { ExportAnswer } from '../../export/export-deps.ts'
 import type { ClientBuild, ClientBuilds } from '../control/client-builds.ts'
-import type { ClientSessions } from '../session/client-session.ts'
-import { RequestSession } from './request-session.ts'
+import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import { hasArchive, isImage, toSolveRequest, UPLOAD_REQUEST } from './to-solve-request.ts'
 
 interface PostedDeps {
@@ -84,4 +84,48 @@ export class PostedBuilds {
 /** The id of an upload's session. The slash keeps it apart from those of deployers, which are "STACK:ID". */
 function uploadKey(buildId: string): string {
   return `/${buildId}`
+}
+
+/** The session of one POST /build: the request's archive and credentials, plus the client's own session if any. */
+class RequestSession implements BuildClient, Disposable {
+  readonly posted: NonNullable<BuildClient['posted']>
+  /** Resolved when the solver has read the body. */
+  readonly received = createDeferred<void>()
+  readonly closed = createDeferred<void>()
+  readonly body: Readable
+  readonly #client: BuildClient | undefined
+
+  constructor({ registryAuth, secrets }: BuildRequest, body: Readable, client?: BuildClient) {
+    this.body = body
+    this.#client = client
+    this.posted = { registryAuth, secrets, archive: this.#archive() }
+  }
+
+  readonly unary: BuildClient['unary'] = async (...call) => this.#requireClient().unary(...call)
+  readonly stream: BuildClient['stream'] = (...call) => this.#requireClient().stream(...call)
+  readonly batches: BuildClient['batches'] = (...call) => this.#requireClient().batches(...call)
+
+  onClose(action: () => void): void {
+    void this.closed.promise.then(action)
+  }
+
+  [Symbol.dispose](): void {
+    this.body.resume()
+    this.closed.resolve()
+  }
+
+  async *#archive(): AsyncIterable<Uint8Array> {
+    try {
+      // Destroying the body would close the connection that the response needs.
+      yield* this.body.iterator({ destroyOnReturn: false })
+    } finally {
+      this.received.resolve()
+    }
+  }
+
+  /** Throws `not-found`, so that a build continues without optional secrets and credentials. */
+  #requireClient(): BuildClient {
+    if (this.#client !== undefined) return this.#client
+    throw new ShoalError('not-found', 'no-build-session', 'no active sessions: this build needs one of POST /session')
+  }
 }

@@ -1,11 +1,16 @@
 import type { BuildRequest } from '../../../../src/api/engine/build-request.ts'
+import { HEALTH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcMethod } from '../../../../src/base/rpc.ts'
-import { watchClient } from './watch-client.ts'
 
 /** Clients open their session before they start a build, so the timeout can be short. */
 const OPEN_TIMEOUT_MS = 10_000
+
+const HEALTH_INTERVAL_MS = 5_000
+/** A client may be busy with a large context, or stopped for a moment (Ctrl-Z). */
+const HEALTH_TIMEOUT_MS = 15_000
+const MISSES_MAX = 2
 
 interface CallOptions {
   readonly metadata?: Readonly<Record<string, string | readonly string[]>>
@@ -80,4 +85,35 @@ export class ClientSessions {
       throw new ShoalError('failed-precondition', 'no-build-session', `no active session for ${id}: the client left`)
     return client
   }
+}
+
+/** Undefined when the client does not have what it was asked for, or does not know the method. */
+export async function unlessMissing<T>(response: Promise<T>): Promise<T | undefined> {
+  try {
+    return await response
+  } catch (error) {
+    if (error instanceof ShoalError && ['not-found', 'not-implemented'].includes(error.kind)) return undefined
+    throw error
+  }
+}
+
+/** Health-checks a client and closes its session if it stops responding: a dead connection can stay open for hours. */
+export async function watchClient(client: BuildClient & Disposable, clock: Clock): Promise<void> {
+  const closed = new AbortController()
+  client.onClose(() => closed.abort())
+  for (let misses = 0; misses < MISSES_MAX;) {
+    await clock.sleep(HEALTH_INTERVAL_MS, closed.signal)
+    const limit = new AbortController()
+    const timer = clock.after(HEALTH_TIMEOUT_MS, () => limit.abort())
+    try {
+      await client.unary(HEALTH_RPC.check, { service: '' }, { signal: limit.signal })
+      misses = 0
+    } catch {
+      // Only a timeout is a miss. An error response is fine, since old clients lack this method.
+      misses = limit.signal.aborted ? misses + 1 : 0
+    } finally {
+      timer.cancel()
+    }
+  }
+  client[Symbol.dispose]()
 }

@@ -1,7 +1,6 @@
 import { AUTH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { registryAuth } from '../../base-image.ts'
-import type { BuildClient } from './client-session.ts'
-import { unlessMissing } from './unless-missing.ts'
+import { unlessMissing, type BuildClient } from './client-session.ts'
 
 /** Clients know Docker Hub by the name of its server. */
 const HUB_SERVER = 'registry-1.docker.io'

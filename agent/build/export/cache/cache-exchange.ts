@@ -1,7 +1,7 @@
 import type { StepExchange, UsedStep } from '../../../../src/api/engine/build-request.ts'
 import { messageOf } from '../../../../src/base/errors.ts'
-import type { ExportDeps } from '../export-parts.ts'
-import type { CacheSource } from './cache-place.ts'
+import type { ExportDeps } from '../export-deps.ts'
+import type { CacheSource } from './cache-options.ts'
 import { openCache, type OpenCache } from './open-cache.ts'
 
 export interface ExchangeOptions {

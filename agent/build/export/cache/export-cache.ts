@@ -1,12 +1,12 @@
 import type { UsedStep } from '../../../../src/api/engine/build-request.ts'
 import { familiarKey } from '../../../../src/api/engine/image-reference.ts'
 import { ClientStore } from '../../buildkit/session/client-store.ts'
-import type { ExportAnswer, ExportDeps } from '../export-parts.ts'
+import type { ExportAnswer, ExportDeps } from '../export-deps.ts'
 import { imageDocuments, type ImageLayout } from '../image-layout.ts'
 import { openLayers, type PackedLayer } from '../layer-blobs.ts'
 import { pushLayout } from '../push-layout.ts'
 import { cacheImage, stepsOf } from './cache-image.ts'
-import type { CacheTarget } from './cache-place.ts'
+import type { CacheTarget } from './cache-options.ts'
 
 /** Exports a build's steps to a `--cache-to` target. @param resultLayers the layers of the build's images */
 export async function exportCache(

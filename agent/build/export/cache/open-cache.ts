@@ -6,9 +6,9 @@ import { MANIFEST_BYTES_MAX, parseManifest, type Descriptor } from '../../../eng
 import type { RepositoryClient } from '../../../engine/registry/repository-client.ts'
 import { ClientStore } from '../../buildkit/session/client-store.ts'
 import { credentialsFor } from '../../buildkit/session/credentials.ts'
-import type { ExportDeps } from '../export-parts.ts'
+import type { ExportDeps } from '../export-deps.ts'
 import { stepsIn } from './cache-image.ts'
-import type { CacheSource } from './cache-place.ts'
+import type { CacheSource } from './cache-options.ts'
 
 const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 /** Limit on the images of an index that are searched for steps. */

@@ -6,8 +6,7 @@ import type { ImageStore } from '../../image/image-store.ts'
 import type { LocalVolumes } from '../../volume/local-volumes.ts'
 import type { ContainerMount } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
-import { checkPropagation, defaultPropagation } from './bind-propagation.ts'
-import type { BindSources } from './bind-sources.ts'
+import { checkPropagation, defaultPropagation, type BindSources } from './bind-sources.ts'
 import type { MountRequest } from './container-mounts.ts'
 
 export interface MountResolverOptions {

@@ -3,12 +3,11 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import type { IdMapping } from '../../../kernel/id-mapping.ts'
 import type { HeldPath, KernelProcesses } from '../../../kernel/kernel.ts'
 import type { ContainerNetworks, ContainerSandbox } from '../../../network/container-networks.ts'
-import type { Container } from '../record/container.ts'
 import { isUp, type ContainerRecord } from '../record/container-record.ts'
-import type { ContainerRoots } from './container-roots.ts'
 import type { ContainerTable } from '../record/container-table.ts'
+import type { Container } from '../record/container.ts'
 import { networkedContainer } from '../record/networked-container.ts'
-import { runningPid } from './running-pid.ts'
+import type { ContainerRoots } from './container-roots.ts'
 
 export interface ContainerNamespacesOptions {
   readonly table: ContainerTable
@@ -110,4 +109,19 @@ export class ContainerNamespaces {
         )
     }
   }
+}
+
+/**
+ * The pid of another container, for joining its namespaces.
+ * @throws `not-running` (conflict)
+ */
+export function runningPid(table: ContainerTable, ref: string): number {
+  const other = table.get(ref)
+  if (!isUp(other.state))
+    throw new ShoalError(
+      'conflict',
+      'not-running',
+      `failed to join PID namespace: container ${other.id} is not running`,
+    )
+  return other.state.pid
 }

@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
@@ -7,20 +8,20 @@ import type { AppArmor } from '../../runtime/app-armor.ts'
 import { RuntimeFailed, type Launched, type Launcher } from '../../runtime/launcher.ts'
 import type { OciRuntimes } from '../../runtime/oci-runtime.ts'
 import { buildSpec, type OciProcess, type OciSpec } from '../../runtime/oci-spec.ts'
-import { commandFailure, interpreterFailure, isUnexplained } from '../../runtime/runtime-error.ts'
+import { resolveInRoot } from '../../runtime/path-in-root.ts'
+import { commandFailure, interpreterFailure, isUnexplained, type CommandFault } from '../../runtime/runtime-error.ts'
 import { securityOptions } from '../../runtime/security-options.ts'
 import type { BindSources } from '../create/bind-sources.ts'
 import type { DockerFiles } from '../docker-files.ts'
-import { commandFault } from './command-fault.ts'
-import type { Container } from '../record/container.ts'
-import type { ContainerLogs } from './container-logs.ts'
+import { bridgeLinks } from '../record/bridge-links.ts'
 import { isUp, type ContainerRecord } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
+import type { Container } from '../record/container.ts'
 import { applyLimits } from './cgroup-limits.ts'
-import { bridgeLinks } from '../record/bridge-links.ts'
+import type { ContainerLogs } from './container-logs.ts'
 import { linkEnvironment } from './link-environment.ts'
 import { missingInterpreter } from './missing-interpreter.ts'
-import { runningPid } from './running-pid.ts'
+import { runningPid } from './container-namespaces.ts'
 import { INIT_PATH, planStart, type StartContext } from './start-plan.ts'
 
 export interface ContainerProcessesOptions {
@@ -172,4 +173,29 @@ async function explainFailure(failed: RuntimeFailed, rootfs: string, process: Oc
   if (fault === undefined) return failed
   const { error, exitCode } = commandFailure(process.args[0] ?? '', fault, failed.failure)
   return new RuntimeFailed(error, exitCode)
+}
+
+/**
+ * Why a command cannot start, found by looking at the container's files, for runtime errors that we cannot parse.
+ * Undefined when the command looks fine. No process may run in the root.
+ */
+async function commandFault(
+  root: string,
+  { args, env, cwd }: { readonly args: readonly string[]; readonly env: readonly string[]; readonly cwd: string },
+): Promise<CommandFault | undefined> {
+  const [command = ''] = args
+  if (command === '') return 'missing'
+  const path = env.find(entry => entry.startsWith('PATH='))?.slice('PATH='.length) ?? ''
+  const folders = command.includes('/') ? [command.startsWith('/') ? '/' : cwd] : path.split(':')
+  const kinds = await Promise.all(folders.map(folder => kindOf(root, join(folder, command))))
+  if (kinds.includes('program')) return undefined
+  return kinds.includes('other') ? 'refused' : 'missing'
+}
+
+async function kindOf(root: string, path: string): Promise<'program' | 'other' | 'none'> {
+  const found = await resolveInRoot(root, path)
+    .then(at => stat(at))
+    .catch(() => undefined)
+  if (found === undefined) return 'none'
+  return found.isFile() && (found.mode & 0o111) !== 0 ? 'program' : 'other'
 }

@@ -1,22 +1,22 @@
 import { mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ErrorCode } from '../../../../src/base/error-code.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { rootOf } from '../../../kernel/id-mapping.ts'
 import type { KernelMounts } from '../../../kernel/kernel.ts'
-import type { LayerStore } from '../../image/layer-store.ts'
 import type { ContainerSandbox } from '../../../network/container-networks.ts'
+import type { LayerStore } from '../../image/layer-store.ts'
 import type { OciMount, SpecInput } from '../../runtime/oci-spec.ts'
 import { resolveInRoot } from '../../runtime/path-in-root.ts'
 import type { LocalVolumes } from '../../volume/local-volumes.ts'
 import type { MountedSubpath, SubpathMounts } from '../../volume/subpath-mounts.ts'
-import { defaultPropagation } from '../create/bind-propagation.ts'
-import type { BindSources } from '../create/bind-sources.ts'
-import type { Container } from '../record/container.ts'
+import { defaultPropagation, type BindSources } from '../create/bind-sources.ts'
 import { ociMount, type SourceFacts } from '../create/container-mounts.ts'
-import type { ContainerMount, ContainerRecord } from '../record/container-record.ts'
-import type { ContainerRoots } from './container-roots.ts'
+import { isUp, type ContainerMount, type ContainerRecord } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
+import type { Container } from '../record/container.ts'
+import type { ContainerRoots } from './container-roots.ts'
 import { HostMounts } from './host-mounts.ts'
-import { SharedMemory } from './shared-memory.ts'
 
 export interface MountSourcesOptions {
   readonly table: ContainerTable
@@ -146,5 +146,52 @@ export class MountSources {
           options: ['rbind', ...access, 'rprivate'],
         }
       })
+  }
+}
+
+export interface SharedMemoryOptions {
+  readonly table: ContainerTable
+  readonly roots: ContainerRoots
+  readonly hostMounts: HostMounts
+  readonly mounts: KernelMounts
+}
+
+const SHM_RESTRICTIONS = ['nosuid', 'nodev', 'noexec'] as const
+
+/** Chooses the source of a container's /dev/shm. Other containers can join only a shareable one. */
+class SharedMemory {
+  readonly #options: SharedMemoryOptions
+
+  constructor(options: SharedMemoryOptions) {
+    this.#options = options
+  }
+
+  async of(record: ContainerRecord): Promise<SpecInput['shm']> {
+    const { hostMounts, mounts, roots } = this.#options
+    const { IpcMode: mode = '', ShmSize: sizeBytes } = record.hostConfig
+    if (mode === 'none') return { kind: 'none' }
+    if (mode === 'host') return { kind: 'bind', source: '/dev/shm', restrictions: mounts.restrictions('/dev/shm') }
+    if (mode === 'shareable') {
+      const mapped = roots.mapped(record)
+      const owner = mapped === undefined ? undefined : rootOf(mapped.ids)
+      const source = await hostMounts.shareMemory(record.id, sizeBytes, owner)
+      return { kind: 'bind', source, restrictions: SHM_RESTRICTIONS }
+    }
+    if (!mode.startsWith('container:')) return { kind: 'own' }
+    const source = this.#donorPath(mode.slice('container:'.length))
+    return { kind: 'bind', source, restrictions: mounts.restrictions(source) }
+  }
+
+  #donorPath(ref: string): string {
+    const donor = this.#options.table.get(ref)
+    const refuse = (code: ErrorCode, reason: string): ShoalError =>
+      new ShoalError('conflict', code, `failed to join IPC namespace: container ${donor.id}${reason}`)
+    if (!isUp(donor.state)) throw refuse('not-running', ' is not running')
+    const mode = donor.record.hostConfig.IpcMode ?? ''
+    if (mode === 'host') return '/dev/shm'
+    if (mode.startsWith('container:')) return this.#donorPath(mode.slice('container:'.length))
+    if (mode !== 'shareable')
+      throw refuse('not-shareable', ': non-shareable IPC (hint: use IpcMode:shareable for the donor container)')
+    return this.#options.hostMounts.sharedMemoryPath(donor.id)
   }
 }

@@ -1,4 +1,4 @@
-import { decodeCommented } from '../../../base/text/decode-commented.ts'
+import { decodeCommented } from '../../../base/text/decode-text.ts'
 import { shellVariables } from '../../../base/text/shell-variables.ts'
 
 /**

@@ -1,5 +1,7 @@
 import type { HttpStep } from './http-step.ts'
 
+const UNRESERVED = /[\w.~-]/
+
 /**
  * A route of the HTTP ingress: requests for this host and path prefix go to a port of the service's tasks. Of several
  * routes for a host the longest path wins.
@@ -84,4 +86,21 @@ export interface UnsupportedLabel {
   readonly name: string
   /** A whole message, `label NAME: …`, with what to write instead. */
   readonly text: string
+}
+
+/** Normalizes a path as the proxy does for requests: `/x/..//%61` becomes `/a`. */
+export function normalPath(path: string): string {
+  const decoded = path.replaceAll(/%[0-9A-Fa-f]{2}/g, code => {
+    const character = String.fromCharCode(parseInt(code.slice(1), 16))
+    return UNRESERVED.test(character) ? character : code.toUpperCase()
+  })
+  const parts: string[] = []
+  const [, ...segments] = decoded.replaceAll(/\/{2,}/g, '/').split('/')
+  for (const [at, segment] of segments.entries()) {
+    const isLast = at === segments.length - 1
+    if (segment === '..') parts.pop()
+    if (segment !== '..' && segment !== '.') parts.push(segment)
+    else if (isLast) parts.push('')
+  }
+  return `/${parts.join('/')}`
 }

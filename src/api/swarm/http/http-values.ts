@@ -3,8 +3,7 @@ import { parseIp, parseIpSubnet } from '../../../base/ip-address.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import type { StickyCookie } from './http-route.ts'
-import { htpasswdLines, isComment } from './htpasswd.ts'
-import { BCRYPT_COST_MAX, isCheckable } from './password-hash.ts'
+import { BCRYPT_COST_MAX, htpasswdLines, isCheckable, isComment } from './htpasswd.ts'
 
 /** A label with its value. */
 export interface Label {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Labels } from '../labels/label-values.ts'
 import { invalidSpec } from '../validate-annotations.ts'
-import type { HttpRoute } from './http-route.ts'
+import { normalPath, type HttpRoute } from './http-route.ts'
 import {
   badLabelText,
   badValue,
@@ -14,7 +14,6 @@ import {
   type Label,
 } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'
-import { normalPath } from './normal-path.ts'
 import {
   readChoice,
   readOwnSettings,

@@ -1,9 +1,10 @@
 import { parseDurationNs } from '../../../base/duration.ts'
 import { parseBinarySize } from '../../../base/human-size.ts'
 import { NS_PER_MS } from '../defaults.ts'
-import type { HttpRoute, HttpTls } from './http-route.ts'
-import type { ForwardAuth, HeaderValues, Rate } from './http-step.ts'
+import { normalPath, type HttpRoute, type HttpTls } from './http-route.ts'
+import type { ForwardAuth, HeaderValues, Maintenance, PathRedirect, Rate } from './http-step.ts'
 import {
+  badLabelText,
   badValue,
   listOf,
   readAddresses,
@@ -18,7 +19,6 @@ import {
   type StickyOptions,
 } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'
-import { readMaintenance, readPathRedirects } from './own-answers.ts'
 import { readOwnCors } from './own-cors.ts'
 import type { HeaderGroup, OwnLabelSet } from './own-names.ts'
 import type { OwnSettings } from './own-steps.ts'
@@ -32,6 +32,13 @@ const PERIODS_MS: ReadonlyMap<string, number> = new Map([
   ['m', 60_000],
   ['h', 3_600_000],
 ])
+
+/** The page must fit into the proxy's smallest buffer. */
+const PAGE_BYTES_MAX = 15_000
+const REDIRECTS_MAX = 50
+const DEFAULT_TEXT = 'This service is down for maintenance. Try again later.'
+/** A redirect target. A URL must include a path, or else an appended request path could extend its host name. */
+const REDIRECT_TARGET = /^(?:https?:\/\/[\w.:[\]-]{1,260})?\/[\x21-\x7e]{0,2000}$/
 
 /** Reads a label set's middleware settings, except `www` and `sticky`, which depend on the route. */
 export function readOwnSettings(set: OwnLabelSet, report: LabelReport): OwnSettings {
@@ -131,4 +138,39 @@ function readBodySize(label: Label, report: LabelReport): number {
   const max = BODY_TIB_MAX * 2 ** 40
   if (size > max) report.unsupported(label, `the largest limit is ${BODY_TIB_MAX}t; for none, leave the label out`)
   return Math.min(size, max)
+}
+
+export function readMaintenance(set: OwnLabelSet): Maintenance | undefined {
+  // The addresses may stay while the page is off.
+  const except = set.read('maintenance-allow', readAddresses) ?? []
+  const text = set.read('maintenance', readPage)
+  return text === undefined ? undefined : { text, except }
+}
+
+function readPage(label: Label): string | undefined {
+  const text = label.value.trim()
+  if (text === '' || switchOf(label) === false) return undefined
+  if (new TextEncoder().encode(text).length > PAGE_BYTES_MAX || /[^\P{Cc}\t\r\n]/u.test(text))
+    throw badValue(label, `true, false, or a text or HTML page of at most ${PAGE_BYTES_MAX} bytes`)
+  return switchOf(label) === true ? DEFAULT_TEXT : text
+}
+
+/** `FROM TO`, or `FROM TO permanent`, separated by commas. */
+function readPathRedirects(label: Label): readonly PathRedirect[] {
+  const entries = listOf(label.value)
+  if (entries.length === 0 || entries.length > REDIRECTS_MAX)
+    throw badValue(label, `1 to ${REDIRECTS_MAX} redirects such as "/old /new"`)
+  return entries.map(entry => {
+    const [source = '', target = '', ...rest] = entry.split(/\s+/)
+    const permanent = rest.join(' ') === 'permanent'
+    if (!REDIRECT_TARGET.test(target) || (rest.length > 0 && !permanent))
+      throw badValue(label, 'a redirect such as "/old /new" or "/docs/* https://docs.example.com/* permanent"', entry)
+    const [isPrefix, keepsRest] = [source.endsWith('*'), target.endsWith('*')]
+    const from = normalPath(readPath(label, source.replace(/\*$/, '')))
+    const to = target.replace(/\*$/, '')
+    if (keepsRest && !isPrefix) throw badValue(label, 'a redirect with * at the end of both paths', entry)
+    const [path = ''] = to.split(/[?#]/, 1)
+    if (isPrefix ? path.startsWith(from) : path === from) throw badLabelText(label, `${from} is redirected to itself`)
+    return { from, isPrefix, to, keepsRest, permanent }
+  })
 }

@@ -1,9 +1,15 @@
 import { groupBy } from '../../../base/group-by.ts'
 import type { RouteTimes } from '../../generated/objects.ts'
-import type { HttpRoute } from './http-route.ts'
-import { normalPath } from './normal-path.ts'
-import { canShare, conflictText, takesOver, type RoutedService } from './route-conflicts.ts'
-import { certificateKey, routeKey, timeOf } from './route-times.ts'
+import { normalPath, type HttpRoute } from './http-route.ts'
+import {
+  canShare,
+  certificateKey,
+  conflictText,
+  routeKey,
+  takesOver,
+  timeOf,
+  type RoutedService,
+} from './route-conflicts.ts'
 
 /** A service that asks for routes. */
 export interface Claimant extends RoutedService {

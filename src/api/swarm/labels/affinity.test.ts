@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../codec/codec.ts'
-import { readAffinityLabel } from './affinity.ts'
+import { readAffinityLabel } from './network-labels.ts'
 
 test('the affinity label is a boolean, and is refused for a service without a virtual IP', () => {
   const read = (label?: string, mode: 'vip' | 'dnsrr' = 'vip'): boolean => {

@@ -1,5 +1,7 @@
-import { badLabel, type Labels } from './label-values.ts'
+import type { Annotations } from '../../generated/specs.ts'
+import { isComposeService, stackOf } from '../stack.ts'
 import { invalidSpec } from '../validate-annotations.ts'
+import { badLabel, orReason, type Labels } from './label-values.ts'
 
 /**
  * Service dependencies, which set the start order. Stack files for Docker's clients can set it under `deploy.labels`.
@@ -58,4 +60,20 @@ function readDependency(labels: Labels, part: string): ServiceDependency {
   if (more.length > 0)
     throw invalidSpec(`label ${DEPENDS_ON_LABEL}: "${part}" has several conditions; name the service once for each`)
   return { name, condition, isOptional, restarts }
+}
+
+/**
+ * The services or tasks to stop first, in reverse `depends_on` order (`shoal up` only): the ones that no other depends
+ * on. Empty only if `all` is.
+ */
+export function firstToStop<T>(all: readonly T[], serviceOf: (each: T) => Annotations | undefined): readonly T[] {
+  const needed = new Set(all.flatMap(each => dependenciesOf(serviceOf(each))))
+  const free = all.filter(each => !needed.has(serviceOf(each)?.name ?? ''))
+  // Tasks of different versions can form a dependency cycle. Then all stop together.
+  return free.length > 0 ? free : all
+}
+
+function dependenciesOf(service: Annotations | undefined): readonly string[] {
+  const found = isComposeService(service) ? orReason(() => readDependsOnLabel(service?.labels ?? {})) : []
+  return typeof found === 'string' ? [] : found.map(({ name }) => `${stackOf(service)}_${name}`)
 }

@@ -1,7 +1,7 @@
 /** Rules for troubles that both the leader and the hosts evaluate. A host without a manager finds its own troubles. */
 import { binarySize } from '../../../base/human-size.ts'
+import type { ResponseCount, TroubleSubject } from '../../generated/troubles.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
-import type { TroubleSubject } from '../../generated/troubles.ts'
 import { safeError, sentence, someNames, type TroubleDraft } from './new-trouble.ts'
 
 const DISK_TEXTS: Readonly<Record<DiskLevel, readonly [state: string, effect: string]>> = {
@@ -9,6 +9,11 @@ const DISK_TEXTS: Readonly<Record<DiskLevel, readonly [state: string, effect: st
   'nearly-full': ['nearly full', 'The node gets no new tasks.'],
   full: ['full', 'No container can start there.'],
 }
+
+/** Maximum number of services in one node's report, and of services that the leader watches. */
+export const RESPONSE_COUNTS_MAX = 50
+/** A trouble begins at twice this share of errors, and ends below it. */
+export const ERROR_SHARE = 0.05
 
 export function diskTrouble(node: TroubleSubject, { level, reason, usage }: DiskState): TroubleDraft {
   const [state, effect] = DISK_TEXTS[level]
@@ -37,4 +42,9 @@ export function ingressTrouble(nodes: readonly [TroubleSubject, ...TroubleSubjec
     cause: safeError(problem),
     remedy: 'Check HAProxy and "journalctl -u shoal" there. The node retries; until then, point no domain at it.',
   }
+}
+
+/** Whether the error rate reaches ERROR_SHARE. The cluster's rate can reach it only if some node's does. */
+export function hasManyErrors({ total, errors }: ResponseCount): boolean {
+  return errors > 0 && errors >= total * ERROR_SHARE
 }

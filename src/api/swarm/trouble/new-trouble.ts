@@ -7,6 +7,47 @@ const TEXT_MAX = 1_000
 const ERROR_MAX = 400
 const NAMES_SHOWN = 5
 
+/** The kinds that managers list, in the order of docs/reference/monitoring.md. */
+export const TROUBLE_KINDS: readonly TroubleKind[] = [
+  'quorum-lost',
+  'node-down',
+  'node-cloned',
+  'manager-unreachable',
+  'single-manager',
+  'disk-full',
+  'data-deleted',
+  'patch-unfinished',
+  'replicas-missing',
+  'crash-loop',
+  'tasks-stopped',
+  'tasks-pending',
+  'update-paused',
+  'rolled-back',
+  'image-available',
+  'image-update-stuck',
+  'run-failed',
+  'run-stuck',
+  'credential-expiring',
+  'repository-unreachable',
+  'sync-failed',
+  'stack-drifted',
+  'ingress-down',
+  'ingress-unencrypted',
+  'route-broken',
+  'certificate',
+  'http-errors',
+  'volume-failover',
+  'data-expiring',
+  'volume-lost',
+  'volume-conflict',
+  'database-shared',
+  'copy-failed',
+  'backup-failed',
+  'backup-test-failed',
+  'restore-incomplete',
+  'channel-failing',
+]
+
 export interface TroubleDraft {
   readonly kind: TroubleKind
   /** Distinguishes the trouble from others of its kind. */

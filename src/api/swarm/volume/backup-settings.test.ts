@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { keepOptions, readBackupPolicy } from './backup-labels.ts'
-import { parseRepository } from './backup-repository.ts'
-import { decodeSettings, formatVariables, parseBackupSettings, parseVariables } from './backup-settings.ts'
+import { keepOptions, readBackupPolicy } from './volume-labels.ts'
+import {
+  decodeSettings,
+  formatVariables,
+  parseBackupSettings,
+  parseRepository,
+  parseVariables,
+} from './backup-settings.ts'
 
 test('settings are read as people write and save them', () => {
   for (const [text, expected] of [

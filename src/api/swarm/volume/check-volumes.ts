@@ -1,5 +1,5 @@
 import { orReason, type Labels } from '../labels/label-values.ts'
-import { misplacedLabels, misplacedText } from '../labels/misplaced-labels.ts'
+import { misplacedLabels, misplacedText } from '../labels/container-labels.ts'
 import type { Mount, ServiceSpec } from '../../generated/specs.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from './sticky-mounts.ts'
 import {

@@ -1,3 +1,6 @@
+/** Data that is set aside becomes an ordinary volume: `NAME.epoch-N`, `NAME.copy` or `NAME.removed`, then `…-2`. */
+const SUFFIX = /\.(epoch-\d+|copy|removed)(?:-\d+)?$/
+
 /** A record has epoch 0 until its first task starts. The same data, on the same node, is then epoch 1. */
 export function dataEpoch({ epoch }: { readonly epoch: number }): number {
   return Math.max(epoch, 1)
@@ -29,4 +32,18 @@ export function incarnationOf(epoch: number): number {
 /** When the cluster was restored. */
 export function incarnationMs(incarnation: number): number {
   return INCARNATIONS_SINCE_MS + incarnation * 1000
+}
+
+/** The name of the volume that the data was set aside from. */
+export function originOf(setAsideName: string): string {
+  return setAsideName.replace(SUFFIX, '')
+}
+
+/** The name under which a node sets aside the data of an earlier epoch. */
+export function epochName(name: string, epoch: number): string {
+  return `${name}.epoch-${epoch}`
+}
+
+export function isFormerCopy(setAsideName: string): boolean {
+  return SUFFIX.exec(setAsideName)?.[1] === 'copy'
 }

@@ -81,3 +81,13 @@ export function isRestarting({ stoppedAtMs, epochAtMs, move }: Volume): boolean 
 export function requiredCheckpointMs({ checkpointMs = 0, epochAtMs }: Volume): number {
   return checkpointMs > epochAtMs ? checkpointMs : 0
 }
+
+/** The volume without the keys of its transfers, which only source and target may know. */
+export function withoutKeys(volume: Volume): Volume {
+  const { move, copying } = volume
+  return {
+    ...volume,
+    ...(move !== undefined && { move: { ...move, key: '' } }),
+    ...(copying !== undefined && { copying: { ...copying, key: '' } }),
+  }
+}

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import ignore from '@balena/dockerignore'
-import { decodeCommented } from '../../../base/text/decode-commented.ts'
+import { decodeCommented } from '../../../base/text/decode-text.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 /** The rules of a .dockerignore file. Paths are relative to the context, with slashes. */

@@ -1,10 +1,10 @@
+import type { Writable } from 'node:stream'
 import type { BuildStatus, BuildTime } from '../../../api/generated/buildkit/control.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { badUsage } from '../../command/parse.ts'
 import { badValue } from '../../container/values.ts'
 import type { BuildFlags } from '../build-flags.ts'
-import { BuildSteps, msOf } from './build-steps.ts'
-import { PlainProgress } from './plain-progress.ts'
+import { BuildSteps, msOf, outcomeOf, timeText, type Step, type StepListener } from './build-steps.ts'
 import { TerminalProgress } from './terminal-progress.ts'
 
 const MODES: readonly string[] = ['auto', 'tty', 'plain', 'quiet', 'none', 'rawjson']
@@ -63,4 +63,39 @@ function asJson(value: unknown, name = ''): unknown {
   if (TIMES.includes(name)) return new Date(msOf(value as BuildTime)).toISOString()
   const names: Readonly<Record<string, string>> = { info: 'sourceInfo', ranges: 'range' }
   return Object.fromEntries(Object.entries(value).map(([key, field]) => [names[key] ?? key, asJson(field, key)]))
+}
+
+/** Progress for logs, in the format of `docker build --progress=plain`: each line begins with its step's number. */
+class PlainProgress implements StepListener {
+  readonly #out: Writable
+  /** The step that printed the last line; undefined once that step has ended. */
+  #currentStep: Step | undefined
+
+  constructor(out: Writable) {
+    this.#out = out
+  }
+
+  started(step: Step): void {
+    if (this.#currentStep === step) return
+    if (this.#currentStep !== undefined) this.#out.write(`#${this.#currentStep.number} ...\n\n`)
+    this.#currentStep = step
+    this.#line(step, step.vertex.name)
+  }
+
+  logged(step: Step, line: string): void {
+    this.started(step)
+    this.#line(step, line)
+  }
+
+  ended(step: Step): void {
+    const { vertex } = step
+    const outcome = outcomeOf(vertex)
+    const more = outcome === 'DONE' ? ` ${timeText(vertex)}` : outcome === 'ERROR' ? `: ${vertex.error}` : ''
+    this.logged(step, `${outcome}${more}\n`)
+    this.#currentStep = undefined
+  }
+
+  #line({ number }: Step, text: string): void {
+    this.#out.write(`#${number} ${text}\n`)
+  }
 }

@@ -16,7 +16,7 @@ import {
   type FolderFlags,
   type FolderStack,
 } from './folder-stack.ts'
-import { removeInOrder } from './in-order.ts'
+import { removeInOrder } from './dependency-order.ts'
 
 /** Exit status of `__guard-down` if the stack is deployed. On any other status, deploy/bin/shoal stops the host. */
 const EXIT_DEPLOYED = 3

@@ -25,7 +25,7 @@ import {
   type FolderFlags,
   type FolderStack,
 } from './folder-stack.ts'
-import { changeSpec, removeInOrder, startInOrder, stopInOrder } from './in-order.ts'
+import { changeSpec, removeInOrder, startInOrder, stopInOrder } from './dependency-order.ts'
 
 const QUIET = toggle('Do not show progress', { short: 'q' })
 const NO_DEPS = toggle('Accepted as by Compose: only the named services change', { isHidden: true })

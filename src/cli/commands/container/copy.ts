@@ -1,7 +1,7 @@
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { containerPath } from '../../container/container-path.ts'
 import { copyIn, copyOut, splitRemotePath, type RemotePath } from '../../copy/copy-files.ts'
 
 export const CONTAINER_COPY = command({

@@ -4,7 +4,7 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container attach', 'attach'],
     summary: "Attach the terminal to a running container's input and output",
-    load: async () => (await import('./attach.ts')).CONTAINER_ATTACH,
+    load: async () => (await import('./start-attach.ts')).CONTAINER_ATTACH,
   },
   {
     names: ['container commit', 'commit'],
@@ -19,12 +19,12 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container create', 'create'],
     summary: 'Create a container without starting it',
-    load: async () => (await import('./create.ts')).CONTAINER_CREATE,
+    load: async () => (await import('./create-run.ts')).CONTAINER_CREATE,
   },
   {
     names: ['container diff', 'diff'],
     summary: 'List the files that a container added (A), changed (C) and deleted (D)',
-    load: async () => (await import('./diff.ts')).CONTAINER_DIFF,
+    load: async () => (await import('./inspect.ts')).CONTAINER_DIFF,
   },
   {
     names: ['container exec', 'exec'],
@@ -49,7 +49,7 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container kill', 'kill'],
     summary: 'Kill running containers, or send them a signal',
-    load: async () => (await import('./change/kill.ts')).CONTAINER_KILL,
+    load: async () => (await import('./change/lifecycle.ts')).CONTAINER_KILL,
   },
   {
     names: ['container logs', 'logs'],
@@ -64,27 +64,27 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container pause', 'pause'],
     summary: 'Pause the processes of containers',
-    load: async () => (await import('./change/pause.ts')).CONTAINER_PAUSE,
+    load: async () => (await import('./change/lifecycle.ts')).CONTAINER_PAUSE,
   },
   {
     names: ['container port', 'port'],
     summary: 'List the published ports of a container',
-    load: async () => (await import('./port.ts')).CONTAINER_PORT,
+    load: async () => (await import('./inspect.ts')).CONTAINER_PORT,
   },
   {
     names: ['container prune'],
     summary: 'Remove all stopped containers',
-    load: async () => (await import('./change/prune.ts')).CONTAINER_PRUNE,
+    load: async () => (await import('./change/remove.ts')).CONTAINER_PRUNE,
   },
   {
     names: ['container rename', 'rename'],
     summary: 'Rename a container',
-    load: async () => (await import('./change/rename.ts')).CONTAINER_RENAME,
+    load: async () => (await import('./change/update.ts')).CONTAINER_RENAME,
   },
   {
     names: ['container restart', 'restart'],
     summary: 'Restart containers',
-    load: async () => (await import('./change/restart.ts')).CONTAINER_RESTART,
+    load: async () => (await import('./change/lifecycle.ts')).CONTAINER_RESTART,
   },
   {
     names: ['container rm', 'container remove', 'rm'],
@@ -94,12 +94,12 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container run', 'run'],
     summary: 'Create a container from an image and run it',
-    load: async () => (await import('./run.ts')).CONTAINER_RUN,
+    load: async () => (await import('./create-run.ts')).CONTAINER_RUN,
   },
   {
     names: ['container start', 'start'],
     summary: 'Start stopped containers',
-    load: async () => (await import('./start.ts')).CONTAINER_START,
+    load: async () => (await import('./start-attach.ts')).CONTAINER_START,
   },
   {
     names: ['container stats', 'stats'],
@@ -109,7 +109,7 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container stop', 'stop'],
     summary: 'Stop running containers',
-    load: async () => (await import('./change/stop.ts')).CONTAINER_STOP,
+    load: async () => (await import('./change/lifecycle.ts')).CONTAINER_STOP,
   },
   {
     names: ['container top', 'top'],
@@ -119,7 +119,7 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container unpause', 'unpause'],
     summary: 'Resume paused containers',
-    load: async () => (await import('./change/pause.ts')).CONTAINER_UNPAUSE,
+    load: async () => (await import('./change/lifecycle.ts')).CONTAINER_UNPAUSE,
   },
   {
     names: ['container update', 'update'],
@@ -129,6 +129,6 @@ export const CONTAINER_ENTRIES: readonly Entry[] = [
   {
     names: ['container wait', 'wait'],
     summary: 'Wait until containers stop, then print their exit statuses',
-    load: async () => (await import('./change/wait.ts')).CONTAINER_WAIT,
+    load: async () => (await import('./change/lifecycle.ts')).CONTAINER_WAIT,
   },
 ]

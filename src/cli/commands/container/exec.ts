@@ -4,9 +4,9 @@ import { text, texts, toggle } from '../../command/flag.ts'
 import { environmentOf } from '../../container/key-value-files.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
 import { firstContainerOf, fallBackToService } from '../../service/service-names.ts'
-import { detachKeysOf, relayStdio } from '../../terminal/talk.ts'
+import { detachKeysOf, relayStdio } from '../../terminal/relay-stdio.ts'
 import { consoleSize, forwardResizes } from '../../terminal/window.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { containerPath } from '../../container/container-path.ts'
 
 export const CONTAINER_EXEC = command({
   usage: '[OPTIONS] CONTAINER|SERVICE COMMAND [ARG...]',

@@ -2,7 +2,7 @@ import { pipeline } from 'node:stream/promises'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { containerPath } from '../../container/container-path.ts'
 import { writeWhole } from '../../files.ts'
 
 export const CONTAINER_EXPORT = command({

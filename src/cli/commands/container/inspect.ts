@@ -1,11 +1,13 @@
+import type { PortBinding } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { CliContext } from '../../cli-context.ts'
+import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { inspectEach } from '../../command/inspect-each.ts'
+import { inspectEach } from '../../command/inspect.ts'
+import { containerPath } from '../../container/container-path.ts'
 import { badValue } from '../../container/values.ts'
 import { INSPECT_FORMAT } from '../../output/format.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { compareNatural } from '../../output/human.ts'
 
 /** API routes by object type, in the order of the search for a name. */
 const PATHS: Readonly<Record<string, (name: string) => string>> = {
@@ -24,6 +26,9 @@ const FLAGS = {
   format: text(INSPECT_FORMAT, { short: 'f' }),
   size: toggle('Also show the size of containers on disk', { short: 's' }),
 }
+
+/** Letters for changed, added and deleted, indexed by the API's `Kind`. */
+const CHANGE_LETTERS = ['C', 'A', 'D']
 
 export const CONTAINER_INSPECT = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -61,4 +66,43 @@ async function findAny(context: CliContext, name: string, size: boolean): Promis
       if (!shouldTryNextType || error.code !== 'api-error') throw error
     }
   throw new ShoalError('not-found', 'no-such-object', `no such object: ${name}`)
+}
+
+export const CONTAINER_DIFF = command({
+  usage: 'CONTAINER',
+  examples: ['shoal diff web'],
+  words: [1, 1],
+  flags: {},
+  run: async (context, { words: [name = ''] }) => {
+    const changes = await context.api().get(`${containerPath(name)}/changes`)
+    print(
+      context,
+      (changes ?? []).map(({ Kind, Path }) => `${CHANGE_LETTERS[Kind ?? 0] ?? ''} ${Path ?? ''}`).join('\n'),
+    )
+  },
+})
+
+export const CONTAINER_PORT = command({
+  usage: 'CONTAINER [PORT[/PROTOCOL]]',
+  examples: ['shoal port web', 'shoal port web 80/tcp'],
+  words: [1, 2],
+  flags: {},
+  run: async (context, { words: [name = '', wanted] }) => {
+    const { NetworkSettings: network } = await context.api().get(`${containerPath(name)}/json`)
+    const published = Object.entries(network?.Ports ?? {}).sort(([one], [other]) => compareNatural(one, other))
+    if (wanted === undefined)
+      return print(
+        context,
+        published.flatMap(([port, to]) => (to ?? []).map(one => `${port} -> ${addressOf(one)}`)).join('\n'),
+      )
+    const port = wanted.includes('/') ? wanted.toLowerCase() : `${wanted}/tcp`
+    const bindings = published.find(([one]) => one === port)?.[1] ?? []
+    if (bindings.length === 0)
+      throw new ShoalError('not-found', 'no-public-port', `no public port '${port}' published for ${name}`)
+    print(context, bindings.map(addressOf).join('\n'))
+  },
+})
+
+function addressOf({ HostIp: ip = '', HostPort: port = '' }: PortBinding): string {
+  return `${ip.includes(':') ? `[${ip}]` : ip}:${port}`
 }

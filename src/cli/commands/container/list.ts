@@ -4,7 +4,7 @@ import { integer, text, texts, toggle } from '../../command/flag.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
 import { listContainers } from '../../output/container-list.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { filtersOf } from '../../command/filter-query.ts'
+import { filtersOf } from '../../command/flag-lists.ts'
 
 export const CONTAINER_LIST = command({
   usage: '[OPTIONS]',

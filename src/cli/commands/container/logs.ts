@@ -4,8 +4,8 @@ import { text, toggle } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
 import { delegate } from '../../command/parse.ts'
 import { fallBackToService } from '../../service/service-names.ts'
-import { copyOutput } from '../../terminal/talk.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { copyOutput } from '../../terminal/relay-stdio.ts'
+import { containerPath } from '../../container/container-path.ts'
 
 export const CONTAINER_LOGS = command({
   usage: '[OPTIONS] CONTAINER|SERVICE',

@@ -6,7 +6,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
 import { listStats, statsRow } from '../../output/container-stats.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { containerPath } from '../../container/container-path.ts'
 
 /** The daemon measures containers once a second. */
 const REFRESH_MS = 1000

@@ -1,7 +1,7 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { renderTable } from '../../output/table.ts'
-import { containerPath } from '../../container/path-of.ts'
+import { containerPath } from '../../container/container-path.ts'
 
 /** Docker's `top` has wider columns than its lists. */
 const COLUMN_MIN = 20

@@ -19,12 +19,12 @@ export const CONTEXT_ENTRIES: readonly Entry[] = [
   {
     names: ['context inspect'],
     summary: 'Show the details of contexts (default: the current one)',
-    load: async () => (await import('./inspect.ts')).CONTEXT_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).CONTEXT_INSPECT,
   },
   {
     names: ['context ls', 'context list'],
     summary: 'List contexts',
-    load: async () => (await import('./list.ts')).CONTEXT_LIST,
+    load: async () => (await import('./list-inspect.ts')).CONTEXT_LIST,
   },
   {
     names: ['context rm', 'context remove'],
@@ -34,7 +34,7 @@ export const CONTEXT_ENTRIES: readonly Entry[] = [
   {
     names: ['context show'],
     summary: 'Print the name of the current context',
-    load: async () => (await import('./show.ts')).CONTEXT_SHOW,
+    load: async () => (await import('./current.ts')).CONTEXT_SHOW,
   },
   {
     names: ['context update'],
@@ -44,6 +44,6 @@ export const CONTEXT_ENTRIES: readonly Entry[] = [
   {
     names: ['context use'],
     summary: 'Set the current context',
-    load: async () => (await import('./use.ts')).CONTEXT_USE,
+    load: async () => (await import('./current.ts')).CONTEXT_USE,
   },
 ]

@@ -14,27 +14,27 @@ export const IMAGE_ENTRIES: readonly Entry[] = [
   {
     names: ['image pull', 'pull'],
     summary: 'Download an image from a registry',
-    load: async () => (await import('./pull.ts')).IMAGE_PULL,
+    load: async () => (await import('./pull-push.ts')).IMAGE_PULL,
   },
   {
     names: ['image push', 'push'],
     summary: 'Upload an image to a registry',
-    load: async () => (await import('./push.ts')).IMAGE_PUSH,
+    load: async () => (await import('./pull-push.ts')).IMAGE_PUSH,
   },
   {
     names: ['image save', 'save'],
     summary: 'Save images to a tar archive',
-    load: async () => (await import('./save.ts')).IMAGE_SAVE,
+    load: async () => (await import('./archive.ts')).IMAGE_SAVE,
   },
   {
     names: ['image load', 'load'],
     summary: 'Load images from a tar archive',
-    load: async () => (await import('./load.ts')).IMAGE_LOAD,
+    load: async () => (await import('./archive.ts')).IMAGE_LOAD,
   },
   {
     names: ['image import', 'import'],
     summary: 'Create an image from a tar archive of a filesystem',
-    load: async () => (await import('./import.ts')).IMAGE_IMPORT,
+    load: async () => (await import('./archive.ts')).IMAGE_IMPORT,
   },
   {
     names: ['image tag', 'tag'],
@@ -44,7 +44,7 @@ export const IMAGE_ENTRIES: readonly Entry[] = [
   {
     names: ['image history', 'history'],
     summary: 'Show the history of an image',
-    load: async () => (await import('./history.ts')).IMAGE_HISTORY,
+    load: async () => (await import('./inspect.ts')).IMAGE_HISTORY,
   },
   {
     names: ['image inspect'],
@@ -54,6 +54,6 @@ export const IMAGE_ENTRIES: readonly Entry[] = [
   {
     names: ['image prune'],
     summary: 'Remove unused images',
-    load: async () => (await import('./prune.ts')).IMAGE_PRUNE,
+    load: async () => (await import('./rm.ts')).IMAGE_PRUNE,
   },
 ]

@@ -1,12 +1,15 @@
-import { print } from '../../cli-context.ts'
+import type { ImageSummary } from '../../../api/engine/engine-json.ts'
+import { humanSize } from '../../../base/human-size.ts'
+import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { listFormat } from '../../container/user-settings.ts'
 import { badUsage } from '../../command/parse.ts'
+import { listFormat } from '../../container/user-settings.ts'
+import { shortId } from '../../output/human.ts'
 import { listImages } from '../../output/image-list.ts'
-import { renderImageTree } from '../../output/image-tree.ts'
 import { FORMAT_HELP, renderListOf } from '../../output/list.ts'
+import { renderTable } from '../../output/table.ts'
 
 /** Names of image commands: `images pull` is a mistake for `image pull`. */
 const COMMANDS = /^(build|history|import|inspect|list|load|ls|prune|pull|push|rm|save|tag)$/
@@ -49,4 +52,20 @@ export const IMAGE_LIST = command({
 
 function withDigest(format: string): string {
   return format.includes('.Digest') ? format : `${format}\t{{.Digest}}`
+}
+
+/** Images by name, newest first, each with its platform below. */
+async function renderImageTree(context: CliContext, images: readonly ImageSummary[]): Promise<string> {
+  const rows: (readonly string[])[] = []
+  for (const image of images.toSorted((a, b) => (b.Created ?? 0) - (a.Created ?? 0))) {
+    const { Id: id = '', Size: size = 0 } = image
+    const names = image.RepoTags ?? []
+    const amounts = [shortId(id), humanSize(size, 3)]
+    for (const name of names.slice(0, -1)) rows.push([name, '', ''])
+    rows.push([names.at(-1) ?? '<untagged>', ...amounts])
+    const { Os, Architecture, Variant } = await context.api().get(`/images/${id}/json`)
+    const platform = [Os, Architecture, Variant].filter(part => part !== undefined && part !== null && part !== '')
+    rows.push([`└─ ${platform.join('/')}`, ...amounts])
+  }
+  return renderTable(['IMAGE', 'ID', 'DISK USAGE'], rows)
 }

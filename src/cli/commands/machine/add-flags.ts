@@ -1,8 +1,8 @@
 import { parseIpSubnet } from '../../../base/ip-address.ts'
-import type { DaemonSettings } from '../../../machine/steps/daemon-settings.ts'
+import type { DaemonSettings } from '../../../machine/steps/install.ts'
 import { count, text, texts, toggle, type Flag, type FlagValues } from '../../command/flag.ts'
 import { DRIVER_FLAGS, pairOf } from './driver-flags.ts'
-import { PACKAGE_FLAG } from './machine-parts.ts'
+import { PACKAGE_FLAG } from './machine-deps.ts'
 
 export function subnetFlag(help: string): Flag<string | undefined> {
   return { ...text(help, { value: 'subnet' }), read: readSubnet, rule: 'a subnet such as 10.0.0.0/8' }

@@ -4,7 +4,7 @@ import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { machineParts } from './machine-parts.ts'
+import { machineParts } from './machine-deps.ts'
 
 export const MACHINE_ATTACH = command({
   usage: '[OPTIONS] USER@HOST[:PORT]',

@@ -8,7 +8,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { subnetFlag } from './add-flags.ts'
-import { machineParts } from './machine-parts.ts'
+import { machineParts } from './machine-deps.ts'
 
 export const MACHINE_CLOUD_INIT = command({
   usage: '[OPTIONS]',

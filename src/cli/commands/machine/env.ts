@@ -5,7 +5,7 @@ import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { namedMachine } from './machine-parts.ts'
+import { namedMachine } from './machine-deps.ts'
 
 interface Shell {
   readonly set: (name: string, value: string) => string

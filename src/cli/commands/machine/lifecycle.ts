@@ -1,6 +1,6 @@
 import { hasCode } from '../../../base/errors.ts'
 import { withUnfinishedNote } from '../../../base/unfinished.ts'
-import { machineProblem } from '../../../machine/machine-parts.ts'
+import { machineProblem } from '../../../machine/machine-deps.ts'
 import { powerMachine, restartMachine } from '../../../machine/power-machine.ts'
 import { removeMachines } from '../../../machine/remove-machines.ts'
 import { upgradeMachines } from '../../../machine/upgrade-machines.ts'
@@ -8,7 +8,7 @@ import { confirm } from '../../ask.ts'
 import { command, type Command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
-import { machineParts, namedMachine, namedMachines, namedOrAllMachines, PACKAGE_FLAG } from './machine-parts.ts'
+import { machineParts, namedMachine, namedMachines, namedOrAllMachines, PACKAGE_FLAG } from './machine-deps.ts'
 
 export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Command {
   return command({

@@ -1,6 +1,6 @@
 import { openDriver, SSH_DRIVER } from '../../../machine/drivers/driver-table.ts'
 import { KnownMachines, urlOf, type KnownMachine } from '../../../machine/known-machines.ts'
-import { onAll } from '../../../machine/machine-parts.ts'
+import { onAll } from '../../../machine/machine-deps.ts'
 import { machineStatus } from '../../../machine/machine-status.ts'
 import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
 import { print, type CliContext } from '../../cli-context.ts'
@@ -9,7 +9,7 @@ import { count, text, texts, toggle, type FlagValues } from '../../command/flag.
 import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { DRIVER_FLAGS, driverOptions, pairOf } from './driver-flags.ts'
-import { machineParts } from './machine-parts.ts'
+import { machineParts } from './machine-deps.ts'
 import { activeMachine, STATUS_TIMEOUT_SECONDS } from './show.ts'
 
 const EXIT_UNREACHABLE = 2

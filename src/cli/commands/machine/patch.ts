@@ -1,11 +1,11 @@
-import { TROUBLE_KINDS } from '../../../api/swarm/trouble/trouble-kinds.ts'
+import { TROUBLE_KINDS } from '../../../api/swarm/trouble/new-trouble.ts'
 import { withInterruptNote } from '../../../base/unfinished.ts'
 import { patchMachines } from '../../../machine/patch/patch-machines.ts'
 import { confirm } from '../../ask.ts'
 import { command } from '../../command/command.ts'
 import { duration, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { machineParts, namedOrAllMachines, RUN_AGAIN } from './machine-parts.ts'
+import { machineParts, namedOrAllMachines, RUN_AGAIN } from './machine-deps.ts'
 
 const EXIT_HAS_WORK = 2
 const TIMEOUT_MS = 30 * 60_000

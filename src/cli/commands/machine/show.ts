@@ -9,7 +9,7 @@ import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
-import { machineParts, namedMachine } from './machine-parts.ts'
+import { machineParts, namedMachine } from './machine-deps.ts'
 
 export const STATUS_TIMEOUT_SECONDS = 10
 const ONE_MACHINE = { usage: '[MACHINE]', words: [0, 1], flags: {} } as const

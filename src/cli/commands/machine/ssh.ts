@@ -7,7 +7,7 @@ import type { CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { namedMachine } from './machine-parts.ts'
+import { namedMachine } from './machine-deps.ts'
 
 export const MACHINE_SSH = command({
   usage: 'MACHINE [SSH-OPTION...] [COMMAND...]',

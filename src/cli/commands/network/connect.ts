@@ -1,6 +1,6 @@
 import { command } from '../../command/command.ts'
 import { commaTexts } from '../../command/flag-lists.ts'
-import { integer, text, texts } from '../../command/flag.ts'
+import { integer, text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 
 export const NETWORK_CONNECT = command({
@@ -35,3 +35,14 @@ function driverOption(text: string): readonly [name: string, value: string] {
   if (name === undefined) throw badUsage(`invalid argument "${text}" for "--driver-opt" flag: it must be NAME=VALUE`)
   return [name, value.trim()]
 }
+
+export const NETWORK_DISCONNECT = command({
+  usage: '[OPTIONS] NETWORK CONTAINER',
+  examples: ['shoal network disconnect backend db'],
+  words: [2, 2],
+  flags: { force: toggle('Also disconnect a container that no longer exists', { short: 'f' }) },
+  run: async (context, { words: [network = '', container = ''], flags }) => {
+    const path = `/networks/${encodeURIComponent(network)}/disconnect` as const
+    await context.api().post(path, { Container: container, Force: flags.force })
+  },
+})

@@ -1,8 +1,8 @@
+import type { NetworkDiagnosis, NetworkFinding } from '../../../api/engine/network-examination.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { describeDiagnosis } from '../../output/network-diagnosis.ts'
 
 /** Exit status when the diagnosis finds problems. */
 const EXIT_FINDINGS = 2
@@ -23,3 +23,24 @@ export const NETWORK_DOCTOR = command({
     if (diagnosis.Findings.length > 0) context.setExitCode(EXIT_FINDINGS)
   },
 })
+
+/** The findings of `network doctor`, most severe first, each with its remedy. */
+function describeDiagnosis({ Findings, Notes, Nodes, Networks }: NetworkDiagnosis): string {
+  const looked = `${count(Nodes, 'node')} and ${count(Networks, 'network')}`
+  const notes = Notes.map(note => `Note: ${note}`)
+  if (Findings.length === 0) return [`Nothing is wrong with ${looked}.`, ...notes].join('\n')
+  return [
+    `${count(Findings.length, 'problem')} found in a check of ${looked}, the worst first:`,
+    ...Findings.map((finding, at) => `\n${at + 1}. ${describeFinding(finding)}`),
+    ...(notes.length === 0 ? [] : ['', ...notes]),
+  ].join('\n')
+}
+
+function describeFinding({ Nodes, Network, Problem, Remedy }: NetworkFinding): string {
+  const where = Nodes.length === 0 ? '' : `${Nodes.join(', ')}: `
+  return `${where}${Problem}${Network === '' ? '' : ` [network ${Network}]`}\n   Remedy: ${Remedy}`
+}
+
+function count(number: number, what: string): string {
+  return `${number} ${what}${number === 1 ? '' : 's'}`
+}

@@ -4,7 +4,7 @@ export const NETWORK_ENTRIES: readonly Entry[] = [
   {
     names: ['network ls', 'network list'],
     summary: 'List networks',
-    load: async () => (await import('./list.ts')).NETWORK_LIST,
+    load: async () => (await import('./list-inspect.ts')).NETWORK_LIST,
   },
   {
     names: ['network create'],
@@ -14,7 +14,7 @@ export const NETWORK_ENTRIES: readonly Entry[] = [
   {
     names: ['network inspect'],
     summary: 'Show the details of networks',
-    load: async () => (await import('./inspect.ts')).NETWORK_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).NETWORK_INSPECT,
   },
   {
     names: ['network rm', 'network remove'],
@@ -29,12 +29,12 @@ export const NETWORK_ENTRIES: readonly Entry[] = [
   {
     names: ['network disconnect'],
     summary: 'Disconnect a container from a network',
-    load: async () => (await import('./disconnect.ts')).NETWORK_DISCONNECT,
+    load: async () => (await import('./connect.ts')).NETWORK_DISCONNECT,
   },
   {
     names: ['network prune'],
     summary: 'Remove unused networks',
-    load: async () => (await import('./prune.ts')).NETWORK_PRUNE,
+    load: async () => (await import('./rm.ts')).NETWORK_PRUNE,
   },
   {
     names: ['network doctor'],

@@ -2,8 +2,10 @@ import { ShoalError } from '../../../base/errors.ts'
 import { confirm } from '../../ask.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
+import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
+import { confirmPrune, prune } from '../../prune.ts'
 
 const INGRESS_QUESTION =
   'WARNING! This is the ingress network, for the published ports of all services. All nodes have to run the ' +
@@ -42,3 +44,18 @@ async function isIngress(context: CliContext, path: `/networks/${string}`): Prom
 function isMissing(error: unknown): boolean {
   return error instanceof ShoalError && error.kind === 'not-found'
 }
+
+export const NETWORK_PRUNE = command({
+  usage: '[OPTIONS]',
+  examples: ['shoal network prune'],
+  words: [0, 0],
+  flags: {
+    filter: filters('Filter what to remove, such as until=24h or label=tier'),
+    force: toggle('Do not ask for confirmation', { short: 'f' }),
+  },
+  run: async (context, { flags: { filter, force } }) => {
+    const warning = 'This will remove all custom networks not used by at least one container.'
+    if (!(await confirmPrune(context, force, warning))) return
+    await prune(context, 'networks', { filters: filterQuery(filter) })
+  },
+})

@@ -4,7 +4,7 @@ export const NODE_ENTRIES: readonly Entry[] = [
   {
     names: ['node demote'],
     summary: 'Demote managers to workers',
-    load: async () => (await import('./role.ts')).NODE_DEMOTE,
+    load: async () => (await import('./update.ts')).NODE_DEMOTE,
   },
   {
     names: ['node drain'],
@@ -14,17 +14,17 @@ export const NODE_ENTRIES: readonly Entry[] = [
   {
     names: ['node inspect'],
     summary: 'Show the details of nodes',
-    load: async () => (await import('./inspect.ts')).NODE_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).NODE_INSPECT,
   },
   {
     names: ['node ls', 'node list'],
     summary: 'List the nodes of the swarm',
-    load: async () => (await import('./list.ts')).NODE_LIST,
+    load: async () => (await import('./list-inspect.ts')).NODE_LIST,
   },
   {
     names: ['node promote'],
     summary: 'Promote workers to managers',
-    load: async () => (await import('./role.ts')).NODE_PROMOTE,
+    load: async () => (await import('./update.ts')).NODE_PROMOTE,
   },
   {
     names: ['node ps'],

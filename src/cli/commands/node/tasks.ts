@@ -1,9 +1,9 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { filtersOf } from '../../command/filter-query.ts'
+import { filtersOf } from '../../command/flag-lists.ts'
 import { renderList } from '../../output/list.ts'
 import { listTasks, TASK_LIST_FLAGS, taskListOptions } from '../../output/task-list.ts'
-import { readNode } from './read-node.ts'
+import { readNode } from './node-api.ts'
 
 export const NODE_PS = command({
   usage: '[OPTIONS] [NODE...]',

@@ -1,16 +1,24 @@
 import type { Node, NodeSpec } from '../../../api/engine/swarm-json.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { awaitDrain } from '../../../features/volumes/cli/await-moves.ts'
 import { planNodes } from '../../../machine/stranded-services.ts'
 import { confirm } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
+import { command, type Command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
+import { forEach } from '../../command/for-each.ts'
 import { badUsage, delegate } from '../../command/parse.ts'
-import { awaitDrain } from '../../../features/volumes/cli/await-moves.ts'
 import { isInteractive } from '../../up/check-plan.ts'
-import { awaitEmpty } from './await-empty.ts'
-import { readNode, updateNode } from './read-node.ts'
+import { reconnecting } from '../../up/connection.ts'
+import { readNode, updateNode } from './node-api.ts'
+
+const POLL_MS = 500
+const ON_NODE: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
+
+export const NODE_PROMOTE = changeRole('manager', ref => `Node ${ref} promoted to a manager in the swarm.`)
+export const NODE_DEMOTE = changeRole('worker', ref => `Manager ${ref} demoted in the swarm.`)
 
 export const NODE_UPDATE = command({
   usage: '[OPTIONS] NODE',
@@ -87,4 +95,40 @@ async function confirmStops(context: CliContext, node: Node, isAgreed: boolean):
     return
   const message = `the node was not changed, because that would stop ${someNames(stopped)}; add --yes to go on`
   throw new ShoalError('failed-precondition', 'not-confirmed', message)
+}
+
+/** Waits until a drained node runs no service tasks. Needs no timeout: the managers give each drain a deadline. */
+async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
+  let lastPrinted = ''
+  const isEmpty = async (): Promise<boolean> => {
+    const { Spec, Status } = await context.api().get(`/nodes/${nodeId}`)
+    const tasks = await context.api().get('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
+    const left = tasks.filter(task => task.ServiceID && ON_NODE.includes(task.Status?.State ?? ''))
+    if (left.length === 0 || Status?.State === 'down') return true
+    if (Spec?.Availability !== 'drain')
+      throw new ShoalError('cancelled', 'cancelled', `the drain was cancelled: the node is ${Spec?.Availability} again`)
+    const names = left.map(({ Name = '' }) => Name.replace(/\.\w+$/, '')).sort()
+    const text = `Waiting for ${someNames(names)} to leave the node`
+    if (text !== lastPrinted) printError(context, (lastPrinted = text))
+    return false
+  }
+  await reconnecting(context, async () =>
+    poll(isEmpty, { clock: context.clock, signal: context.signal, intervalMs: POLL_MS }),
+  )
+}
+
+function changeRole(role: 'manager' | 'worker', messageOf: (ref: string) => string): Command {
+  return command({
+    usage: 'NODE [NODE...]',
+    examples: [`shoal node ${role === 'manager' ? 'promote' : 'demote'} gannet puffin`],
+    words: [1],
+    flags: {},
+    run: async (context, { words }) =>
+      forEach(context, words, async ref => {
+        const node = await readNode(context, ref)
+        if (node.Spec?.Role === role) return `Node ${node.ID ?? ref} is already a ${role}.`
+        await updateNode(context, node, { ...node.Spec, Role: role })
+        return messageOf(ref)
+      }),
+  })
 }

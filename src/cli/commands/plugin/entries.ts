@@ -4,7 +4,7 @@ export const PLUGIN_ENTRIES: readonly Entry[] = [
   {
     names: ['plugin ls', 'plugin list'],
     summary: 'List plugins',
-    load: async () => (await import('./list.ts')).PLUGIN_LIST,
+    load: async () => (await import('./list-inspect.ts')).PLUGIN_LIST,
   },
   {
     names: ['plugin install'],
@@ -14,41 +14,41 @@ export const PLUGIN_ENTRIES: readonly Entry[] = [
   {
     names: ['plugin inspect'],
     summary: 'Show the details of plugins',
-    load: async () => (await import('./inspect.ts')).PLUGIN_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).PLUGIN_INSPECT,
   },
   {
     names: ['plugin enable'],
     summary: 'Start a plugin, now and at each boot',
-    load: async () => (await import('./enable.ts')).PLUGIN_ENABLE,
+    load: async () => (await import('./lifecycle.ts')).PLUGIN_ENABLE,
   },
   {
     names: ['plugin disable'],
     summary: 'Stop a plugin',
-    load: async () => (await import('./disable.ts')).PLUGIN_DISABLE,
+    load: async () => (await import('./lifecycle.ts')).PLUGIN_DISABLE,
   },
   {
     names: ['plugin set'],
     summary: 'Change the settings of a disabled plugin',
-    load: async () => (await import('./set.ts')).PLUGIN_SET,
+    load: async () => (await import('./lifecycle.ts')).PLUGIN_SET,
   },
   {
     names: ['plugin upgrade'],
     summary: 'Upgrade a disabled plugin, keeping its settings and data',
-    load: async () => (await import('./upgrade.ts')).PLUGIN_UPGRADE,
+    load: async () => (await import('./install.ts')).PLUGIN_UPGRADE,
   },
   {
     names: ['plugin create'],
     summary: 'Create a plugin from a folder with config.json and rootfs/',
-    load: async () => (await import('./create.ts')).PLUGIN_CREATE,
+    load: async () => (await import('./create-push.ts')).PLUGIN_CREATE,
   },
   {
     names: ['plugin push'],
     summary: 'Upload a plugin to a registry',
-    load: async () => (await import('./push.ts')).PLUGIN_PUSH,
+    load: async () => (await import('./create-push.ts')).PLUGIN_PUSH,
   },
   {
     names: ['plugin rm', 'plugin remove'],
     summary: 'Remove plugins',
-    load: async () => (await import('./rm.ts')).PLUGIN_REMOVE,
+    load: async () => (await import('./lifecycle.ts')).PLUGIN_REMOVE,
   },
 ]

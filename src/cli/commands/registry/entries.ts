@@ -9,7 +9,7 @@ export const REGISTRY_ENTRIES: readonly Entry[] = [
   {
     names: ['logout'],
     summary: 'Log out from a registry',
-    load: async () => (await import('./logout.ts')).LOGOUT,
+    load: async () => (await import('./login.ts')).LOGOUT,
   },
   {
     names: ['search'],

@@ -1,5 +1,5 @@
-import { decodeText } from '../../../base/text/decode-text.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { ask, askHidden } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -91,3 +91,15 @@ async function readSecret({ stdin }: CliContext): Promise<string> {
   if (secret.trim() === '') throw badUsage('standard input has no password')
   return secret.replace(/\n+$/, '')
 }
+
+export const LOGOUT = command({
+  usage: '[SERVER]',
+  examples: ['shoal logout registry.example.com'],
+  words: [0, 1],
+  flags: {},
+  run: async (context, { words: [server] }) => {
+    const address = serverAddress(server)
+    const isRemoved = await new CredentialStore(context.environment).erase(address)
+    print(context, isRemoved ? `Removing login credentials for ${address}` : `Not logged in to ${server ?? address}`)
+  },
+})

@@ -5,17 +5,17 @@ export const SECRET_ENTRIES: readonly Entry[] = [
   {
     names: ['secret create'],
     summary: 'Create a secret from a file or standard input',
-    load: async () => (await import('./create.ts')).SECRET_CREATE,
+    load: async () => (await import('./create-update.ts')).SECRET_CREATE,
   },
   {
     names: ['secret ls', 'secret list'],
     summary: 'List secrets',
-    load: async () => (await import('./list.ts')).SECRET_LIST,
+    load: async () => (await import('./list-inspect.ts')).SECRET_LIST,
   },
   {
     names: ['secret inspect'],
     summary: 'Show the details of secrets, without their data',
-    load: async () => (await import('./inspect.ts')).SECRET_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).SECRET_INSPECT,
   },
   {
     names: ['secret rm', 'secret remove'],
@@ -25,22 +25,22 @@ export const SECRET_ENTRIES: readonly Entry[] = [
   {
     names: ['secret update'],
     summary: 'Give a secret new data; containers get it when their service is updated',
-    load: async () => (await import('./update.ts')).SECRET_UPDATE,
+    load: async () => (await import('./create-update.ts')).SECRET_UPDATE,
   },
   {
     names: ['config create'],
     summary: 'Create a config from a file or standard input',
-    load: async () => (await import('./create.ts')).CONFIG_CREATE,
+    load: async () => (await import('./create-update.ts')).CONFIG_CREATE,
   },
   {
     names: ['config ls', 'config list'],
     summary: 'List configs',
-    load: async () => (await import('./list.ts')).CONFIG_LIST,
+    load: async () => (await import('./list-inspect.ts')).CONFIG_LIST,
   },
   {
     names: ['config inspect'],
     summary: 'Show the details and data of configs',
-    load: async () => (await import('./inspect.ts')).CONFIG_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).CONFIG_INSPECT,
   },
   {
     names: ['config rm', 'config remove'],
@@ -50,6 +50,6 @@ export const SECRET_ENTRIES: readonly Entry[] = [
   {
     names: ['config update'],
     summary: 'Give a config new data; containers get it when their service is updated',
-    load: async () => (await import('./update.ts')).CONFIG_UPDATE,
+    load: async () => (await import('./create-update.ts')).CONFIG_UPDATE,
   },
 ]

@@ -9,7 +9,7 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service inspect'],
     summary: 'Show the details of services',
-    load: async () => (await import('./inspect.ts')).SERVICE_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).SERVICE_INSPECT,
   },
   {
     names: ['service logs'],
@@ -19,12 +19,12 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service ls', 'service list'],
     summary: 'List services',
-    load: async () => (await import('./list.ts')).SERVICE_LIST,
+    load: async () => (await import('./list-inspect.ts')).SERVICE_LIST,
   },
   {
     names: ['service pause'],
     summary: 'Pause the running update or rollback of services',
-    load: async () => (await import('./pause.ts')).SERVICE_PAUSE,
+    load: async () => (await import('./update.ts')).SERVICE_PAUSE,
   },
   {
     names: ['service ps'],
@@ -39,7 +39,7 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service resume'],
     summary: 'Resume the paused update or rollback of services',
-    load: async () => (await import('./pause.ts')).SERVICE_RESUME,
+    load: async () => (await import('./update.ts')).SERVICE_RESUME,
   },
   {
     names: ['service rm', 'service remove'],
@@ -49,7 +49,7 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service rollback'],
     summary: 'Roll a service back to its previous configuration',
-    load: async () => (await import('./rollback.ts')).SERVICE_ROLLBACK,
+    load: async () => (await import('./update.ts')).SERVICE_ROLLBACK,
   },
   {
     names: ['service run'],

@@ -1,7 +1,7 @@
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { filtersOf } from '../../command/filter-query.ts'
+import { filtersOf } from '../../command/flag-lists.ts'
 import { renderList } from '../../output/list.ts'
 import { listTasks, TASK_LIST_FLAGS, taskListOptions } from '../../output/task-list.ts'
 import { getService } from '../../service/service-api.ts'

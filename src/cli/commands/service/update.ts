@@ -1,8 +1,10 @@
 import { print } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
+import { command, type Command } from '../../command/command.ts'
+import { toggle } from '../../command/flag.ts'
+import { forEach } from '../../command/for-each.ts'
 import { delegate } from '../../command/parse.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
-import { textAt } from '../../service/json-path.ts'
+import { textAt, type JsonObject } from '../../service/json-path.ts'
 import { pinServiceImage } from '../../service/pin-service-image.ts'
 import { flagSource, getService, updateService, waitUnlessDetached } from '../../service/service-api.ts'
 import { UPDATE_FLAGS } from '../../service/service-flags.ts'
@@ -43,5 +45,40 @@ export const SERVICE_RESTART = command({
   flags: { detach: UPDATE_FLAGS.detach, quiet: UPDATE_FLAGS.quiet },
   run: async (context, { words, flags }) => {
     for (const ref of words) await delegate(context, SERVICE_UPDATE, [ref], { ...flags, force: true })
+  },
+})
+
+function actionCommand(action: 'pause' | 'resume'): Command {
+  return command({
+    usage: 'SERVICE [SERVICE...]',
+    examples: [`shoal service ${action} shop_web`],
+    words: [1],
+    flags: {},
+    run: async (context, { words }) =>
+      forEach(context, words, async ref => {
+        await context.api().json('POST', `/shoal/services/${encodeURIComponent(ref)}/${action}`, { body: {} })
+        return ref
+      }),
+  })
+}
+
+export const SERVICE_PAUSE = actionCommand('pause')
+export const SERVICE_RESUME = actionCommand('resume')
+
+export const SERVICE_ROLLBACK = command({
+  usage: '[OPTIONS] SERVICE',
+  examples: ['shoal service rollback shop_web', 'shoal service rollback --last-good shop_web'],
+  words: [1, 1],
+  flags: {
+    detach: toggle('Exit immediately instead of waiting until the tasks run', { short: 'd' }),
+    'last-good': toggle('Roll back to the last known good spec instead of the previous one, keeping the replica count'),
+    quiet: toggle('Do not show progress', { short: 'q' }),
+  },
+  run: async (context, { words: [ref = ''], flags }) => {
+    const service = await getService(context, ref)
+    const rollback = flags['last-good'] ? 'last-good' : 'previous'
+    await updateService(context, service, (service.Spec ?? {}) as JsonObject, { query: { rollback } })
+    print(context, ref)
+    await waitUnlessDetached(context, service.ID ?? '', flags, true)
   },
 })

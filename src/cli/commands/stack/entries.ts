@@ -14,7 +14,7 @@ export const STACK_ENTRIES: readonly Entry[] = [
   {
     names: ['stack diff'],
     summary: 'Show the changes between two revisions of a stack, or against a stack file',
-    load: async () => (await import('./diff.ts')).STACK_DIFF,
+    load: async () => (await import('./plan-diff.ts')).STACK_DIFF,
   },
   {
     names: ['stack events'],
@@ -39,12 +39,12 @@ export const STACK_ENTRIES: readonly Entry[] = [
   {
     names: ['stack plan'],
     summary: 'Show what a deployment would change (exit status 2 if it changes anything)',
-    load: async () => (await import('./plan.ts')).STACK_PLAN,
+    load: async () => (await import('./plan-diff.ts')).STACK_PLAN,
   },
   {
     names: ['stack ps'],
     summary: 'List the tasks of a stack',
-    load: async () => (await import('./tasks.ts')).STACK_TASKS,
+    load: async () => (await import('./services-tasks.ts')).STACK_TASKS,
   },
   {
     names: ['stack rm', 'stack remove', 'stack down'],
@@ -59,6 +59,6 @@ export const STACK_ENTRIES: readonly Entry[] = [
   {
     names: ['stack services'],
     summary: 'List the services of a stack',
-    load: async () => (await import('./services.ts')).STACK_SERVICES,
+    load: async () => (await import('./services-tasks.ts')).STACK_SERVICES,
   },
 ]

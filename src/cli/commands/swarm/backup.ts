@@ -2,8 +2,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { withPath } from '../../file-error.ts'
 import { checkWritable } from '../../files.ts'
-import { describeBackup } from '../../swarm/describe-backup.ts'
-import { PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/passphrase.ts'
+import { describeBackup, PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/backup-file.ts'
 
 export const SWARM_BACKUP = command({
   usage: '[OPTIONS] FILE',

@@ -3,7 +3,7 @@ import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle, type FlagValues } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
+import { readSwarm, updateSwarm } from '../../swarm/swarm-api.ts'
 import { CA_FLAGS, caChanges, readPem } from '../../swarm/settings.ts'
 
 const POLL_MS = 500

@@ -29,17 +29,17 @@ export const SWARM_ENTRIES: readonly Entry[] = [
   {
     names: ['swarm join'],
     summary: 'Join a swarm as a worker or manager',
-    load: async () => (await import('./join.ts')).SWARM_JOIN,
+    load: async () => (await import('./membership.ts')).SWARM_JOIN,
   },
   {
     names: ['swarm join-token'],
     summary: 'Show or rotate the join token for workers or managers',
-    load: async () => (await import('./join-token.ts')).SWARM_JOIN_TOKEN,
+    load: async () => (await import('./membership.ts')).SWARM_JOIN_TOKEN,
   },
   {
     names: ['swarm leave'],
     summary: 'Leave the swarm',
-    load: async () => (await import('./leave.ts')).SWARM_LEAVE,
+    load: async () => (await import('./membership.ts')).SWARM_LEAVE,
   },
   {
     names: ['swarm recover'],

@@ -1,10 +1,9 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { count, texts, toggle } from '../../command/flag.ts'
-import { joinCommand } from '../../swarm/read-swarm.ts'
+import { joinCommand, printUnlockKey } from '../../swarm/swarm-api.ts'
 import { HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
-import { printUnlockKey } from '../../swarm/unlock-key.ts'
 import { DEFAULT_LISTEN_ADDRESS, MEMBER_FLAGS } from './address-flags.ts'
 
 export const SWARM_INIT = command({

@@ -2,9 +2,8 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { duration, toggle } from '../../command/flag.ts'
 import { openFile } from '../../files.ts'
-import { describeState } from '../../swarm/describe-backup.ts'
-import { PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/passphrase.ts'
-import { joinCommand } from '../../swarm/read-swarm.ts'
+import { describeState, PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/backup-file.ts'
+import { joinCommand } from '../../swarm/swarm-api.ts'
 import { ADDRESS_FLAGS, DEFAULT_LISTEN_ADDRESS } from './address-flags.ts'
 
 const WORKER_GRACE_SECONDS = 600

@@ -2,8 +2,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
-import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
-import { printUnlockKey } from '../../swarm/unlock-key.ts'
+import { printUnlockKey, readSwarm, updateSwarm } from '../../swarm/swarm-api.ts'
 
 /** A generous limit on the input. An unlock key has only 52 characters. */
 const KEY_CHARACTERS_MAX = 1024

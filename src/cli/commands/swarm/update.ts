@@ -8,10 +8,9 @@ import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
+import { printUnlockKey, readSwarm, updateSwarm } from '../../swarm/swarm-api.ts'
 import { DASHBOARD_FLAGS, HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
-import { printUnlockKey } from '../../swarm/unlock-key.ts'
 
 /** Docker has no such settings, so they are labels of the cluster. */
 const LABELS = {

@@ -14,7 +14,7 @@ export const SYSTEM_ENTRIES: readonly Entry[] = [
   {
     names: ['system info', 'info'],
     summary: 'Show information about this host and its daemon',
-    load: async () => (await import('./info.ts')).INFO,
+    load: async () => (await import('./info-version.ts')).INFO,
   },
   {
     names: ['system prune'],
@@ -29,12 +29,12 @@ export const SYSTEM_ENTRIES: readonly Entry[] = [
   {
     names: ['version'],
     summary: 'Show the versions of the client and the daemon',
-    load: async () => (await import('./version.ts')).VERSIONS,
+    load: async () => (await import('./info-version.ts')).VERSIONS,
   },
   {
     names: ['builder prune'],
     summary: 'Remove build cache',
-    load: async () => (await import('./builder-prune.ts')).BUILDER_PRUNE,
+    load: async () => (await import('./prune.ts')).BUILDER_PRUNE,
   },
   {
     names: ['system dial-stdio'],

@@ -4,17 +4,17 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
   {
     names: ['volume ls', 'volume list'],
     summary: 'List volumes',
-    load: async () => (await import('./list.ts')).VOLUME_LIST,
+    load: async () => (await import('./list-inspect.ts')).VOLUME_LIST,
   },
   {
     names: ['volume create'],
     summary: 'Create a volume',
-    load: async () => (await import('./create.ts')).VOLUME_CREATE,
+    load: async () => (await import('./create-update.ts')).VOLUME_CREATE,
   },
   {
     names: ['volume inspect'],
     summary: 'Show the details of volumes',
-    load: async () => (await import('./inspect.ts')).VOLUME_INSPECT,
+    load: async () => (await import('./list-inspect.ts')).VOLUME_INSPECT,
   },
   {
     names: ['volume rm', 'volume remove'],
@@ -24,11 +24,11 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
   {
     names: ['volume prune'],
     summary: 'Remove unused anonymous volumes',
-    load: async () => (await import('./prune.ts')).VOLUME_PRUNE,
+    load: async () => (await import('./rm.ts')).VOLUME_PRUNE,
   },
   {
     names: ['volume update'],
     summary: 'Change the availability of a cluster volume',
-    load: async () => (await import('./update.ts')).VOLUME_UPDATE,
+    load: async () => (await import('./create-update.ts')).VOLUME_UPDATE,
   },
 ]

@@ -1,7 +1,7 @@
 import type { Node } from '../../../api/engine/swarm-json.ts'
 import { binarySize } from '../../../base/human-size.ts'
 import { apiTimeText } from '../time-text.ts'
-import { capitalize, line, pairLines, section } from './units.ts'
+import { capitalize, line, pairLines, section } from './lines.ts'
 
 /** The output of `node inspect --pretty`, with the lines of the docker CLI. */
 export function describeNode(node: Node): string {

@@ -1,7 +1,7 @@
 import type { EndpointPortConfig, Service, UpdateConfig } from '../../../api/engine/swarm-json.ts'
 import { goDuration, humanDuration } from '../../../base/duration.ts'
 import { describeTask } from './task-template.ts'
-import { line, pairLines, section } from './units.ts'
+import { line, pairLines, section } from './lines.ts'
 
 /** The output of `service inspect --pretty`, with the lines of the docker CLI. @param networks names by ID */
 export function describeService(service: Service, networks: ReadonlyMap<string, string>, nowMs: number): string {

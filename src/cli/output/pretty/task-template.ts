@@ -1,7 +1,7 @@
 import type { ContainerSpec, Limit, ResourceObject, TaskSpec } from '../../../api/engine/swarm-json.ts'
 import { goDuration } from '../../../base/duration.ts'
 import { binarySize } from '../../../base/human-size.ts'
-import { line, section } from './units.ts'
+import { line, section } from './lines.ts'
 
 /** The task template in `service inspect --pretty`. */
 export function describeTask(

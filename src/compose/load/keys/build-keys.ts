@@ -1,4 +1,4 @@
-import type { BuildModel, DevelopModel } from '../../model-build.ts'
+import type { BuildModel, DevelopModel } from '../../model-service.ts'
 import type { HookModel, InitContainerModel, TextMap } from '../../model-parts.ts'
 import { list, object, textOrTexts, texts } from './collections.ts'
 import { pairs, textMap } from './pairs.ts'

@@ -1,11 +1,15 @@
+import { closest } from '../../../base/text/closest.ts'
 import type { Named, Texts } from '../../model-parts.ts'
 import type { KeyPath } from '../../model.ts'
+import { foreignCharacter } from '../yaml/foreign-character.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
 import type { Tree } from '../yaml/tree.ts'
 import type { Note, Places } from './places.ts'
-import { refuse, type Reader, type Shape } from './shape.ts'
 import { isText, text } from './scalars.ts'
-import { unknownKey } from './unknown-key.ts'
+import { refuse, type Reader, type Shape } from './shape.ts'
+
+/** Shorter prefixes match too many keys. */
+const PREFIX_LENGTH_MIN = 3
 
 /** A shape for each key of a type. The compiler checks that the table is complete. */
 export type Keys<T> = { readonly [K in keyof T]-?: Shape<NonNullable<T[K]>> }
@@ -212,4 +216,14 @@ export const textOrTexts: Shape<Texts> = {
 /** A list that later files replace instead of extending. */
 export function replaced<T>(shape: Shape<T>): Shape<T> {
   return { ...shape, merge: undefined }
+}
+
+/** Message for an unknown key, with the closest known key or a look-alike character. */
+function unknownKey(key: string, known: readonly string[]): string {
+  const cause = foreignCharacter(key)
+  if (cause !== undefined) return `there is no key "${key}": ${cause}`
+  const plain = key.toLowerCase().replace(/[-\s]/g, '_')
+  const longer = plain.length < PREFIX_LENGTH_MIN ? undefined : known.find(name => name.startsWith(plain))
+  const meant = closest(plain, known) ?? longer
+  return `there is no such key${meant === undefined ? '' : `; did you mean "${meant}"?`}`
 }

@@ -1,5 +1,5 @@
 import { HTTP_KEY } from '../../http-labels.ts'
-import type { HttpModel, HttpSetModel } from '../../model-http.ts'
+import type { HttpModel, HttpSetModel } from '../../model-service.ts'
 import type { TextMap, Texts } from '../../model-parts.ts'
 import { keepList, list, named, object, replaced, type Keys } from './collections.ts'
 import { FALSE, TRUE } from './scalars.ts'

@@ -3,7 +3,7 @@ import type { Phase } from '../../model/cluster-state.ts'
 import { changedValues, changeSummary, type Deployment } from '../../model/deployments.ts'
 import { stackPath } from '../../model/stacks.ts'
 import { useGet } from '../dashboard.ts'
-import { Mark, Panel, When } from '../parts.tsx'
+import { Mark, Panel, When } from '../components.tsx'
 import { PlannedChange } from '../plan.tsx'
 import { RollBackStack } from '../stack-actions.tsx'
 

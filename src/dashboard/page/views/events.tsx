@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { EventRow } from '../../../api/dashboard/live.ts'
-import { foldRepeats } from '../../model/events.ts'
-import { timeOfDay } from '../../model/words.ts'
+import { foldRepeats } from '../../model/cluster-state.ts'
+import { timeOfDay } from '../../model/format.ts'
 import { useDashboard, useGet } from '../dashboard.ts'
-import { Choice, Heading, Panel } from '../parts.tsx'
-import { usePages } from '../pages.tsx'
+import { Choice, Heading, Panel } from '../components.tsx'
+import { usePages } from '../pagination.tsx'
 
 const REQUESTS_MAX = 300
 const PAGE_ROWS = 20

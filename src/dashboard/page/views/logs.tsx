@@ -5,10 +5,10 @@ import type { ClusterState } from '../../model/cluster-state.ts'
 import { levelOf, lineFilter, type Level } from '../../model/log-lines.ts'
 import type { LogSearch } from '../../model/log-search.ts'
 import { shortName } from '../../model/overview.ts'
-import { counted, timeOfDay } from '../../model/words.ts'
+import { counted, timeOfDay } from '../../model/format.ts'
 import { useDashboard, useLogs } from '../dashboard.ts'
 import { download } from '../download.ts'
-import { Button, Choice, Heading, Icon } from '../parts.tsx'
+import { Button, Choice, Heading, Icon } from '../components.tsx'
 
 const TAIL = 100
 const SHOWN_MAX = 500

@@ -2,12 +2,12 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { NodeRow } from '../../../api/dashboard/live.ts'
 import type { DiskState } from '../../../api/swarm/node-disk.ts'
-import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
+import { zoneOf } from '../../../api/swarm/labels/node-labels.ts'
 import { isUpdating } from '../../model/health.ts'
 import { shortName, type NodeSummary } from '../../model/overview.ts'
-import { counted, duration, percent, size } from '../../model/words.ts'
+import { counted, duration, percent, size } from '../../model/format.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
-import { Choice, Mark, Meter, outageClass, Panel } from '../parts.tsx'
+import { Choice, Mark, Meter, outageClass, Panel } from '../components.tsx'
 
 /** Tasks are shown by name up to NAMED_MAX nodes, and as dots up to DOTTED_MAX. Beyond that, a node is one square. */
 const NAMED_MAX = 12

@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
 import type { NodeSummary, Slot } from '../../model/overview.ts'
-import { counted, duration, percent, size, timeOfDay } from '../../model/words.ts'
+import { counted, duration, percent, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
-import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
-import { OwnProblems } from '../problem-list.tsx'
+import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../components.tsx'
+import { OwnProblems } from '../trouble-list.tsx'
 import { NodeTags } from './node-map.tsx'
 
 const ROWS_MAX = 200

@@ -1,9 +1,9 @@
 import type { VNode } from 'preact'
 import { updateText } from '../../model/health.ts'
 import type { ServiceSummary } from '../../model/overview.ts'
-import { duration, tagOf } from '../../model/words.ts'
+import { duration, tagOf } from '../../model/format.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
-import { Meter, outageClass } from '../parts.tsx'
+import { Meter, outageClass } from '../components.tsx'
 import { UpdateActions } from '../service-actions.tsx'
 
 /** Beyond this, one bar stands for all slots. */

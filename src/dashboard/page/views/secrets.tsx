@@ -2,9 +2,9 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
 import { consumersOf, decodeData, isManaged, type Consumer } from '../../model/secrets.ts'
-import { counted } from '../../model/words.ts'
+import { counted } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useHasRole } from '../dashboard.ts'
-import { Heading, Missing, Panel, Table, FetchError, When } from '../parts.tsx'
+import { Heading, Missing, Panel, Table, FetchError, When } from '../components.tsx'
 import { CreateSecret, RotateSecret } from '../secret-actions.tsx'
 
 /** Lists secrets and configs with the services that mount them. */

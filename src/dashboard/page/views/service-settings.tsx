@@ -3,7 +3,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ServiceSpec } from '../../../api/engine/swarm-json.ts'
 import { linkTo, useHasRole } from '../dashboard.ts'
-import { Button, Panel, Table } from '../parts.tsx'
+import { Button, Panel, Table } from '../components.tsx'
 
 interface SpecProps {
   readonly spec: ServiceSpec

@@ -2,16 +2,27 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Resources, ServiceRow } from '../../../api/dashboard/live.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
-import { failureReason, shortFailure } from '../../model/failures.ts'
-import { isAtRest, isUpdating } from '../../model/health.ts'
+import { failureReason, isAtRest, isUpdating, shortFailure } from '../../model/health.ts'
 import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
 import { specChanges } from '../../model/spec-changes.ts'
-import { counted, duration, size, timeOfDay } from '../../model/words.ts'
+import { counted, duration, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useLoad, useLogs, useHasRole } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
-import { Choice, Facts, Gauge, Heading, HealthTag, Mark, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
+import {
+  Choice,
+  Facts,
+  Gauge,
+  Heading,
+  HealthTag,
+  Mark,
+  Missing,
+  More,
+  Panel,
+  SlotLink,
+  Table,
+} from '../components.tsx'
 import { Diff } from '../plan.tsx'
-import { OwnProblems } from '../problem-list.tsx'
+import { OwnProblems } from '../trouble-list.tsx'
 import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
 import { LogLines, logsLink, searchLink } from './logs.tsx'
 import { Rollout } from './rollout.tsx'

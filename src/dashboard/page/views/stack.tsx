@@ -3,13 +3,13 @@ import { StackBackups } from '../../../features/cluster-backups/page.tsx'
 import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
 import { Addresses, useAddresses } from '../../../features/ingress/page.tsx'
 import { deploymentsOf } from '../../model/deployments.ts'
+import { shortName } from '../../model/overview.ts'
 import { stackPath, stackSummaries, type StackSummary } from '../../model/stacks.ts'
-import { counted } from '../../model/words.ts'
-import { linkTo, useDashboard, useLoad, useHasRole } from '../dashboard.ts'
+import { counted } from '../../model/format.ts'
+import { linkTo, useDashboard, useHasRole, useLoad, usePoll } from '../dashboard.ts'
 import { hasDraft } from '../drafts.ts'
-import { Heading, HealthTag, Missing, Panel, FetchError } from '../parts.tsx'
-import { usePoll } from '../polling.ts'
-import { ProblemDetails, ProblemList } from '../problem-list.tsx'
+import { FetchError, Heading, HealthTag, Missing, Panel, Table } from '../components.tsx'
+import { ProblemDetails, ProblemList } from '../trouble-list.tsx'
 import { RemoveStack, RollBackStack } from '../stack-actions.tsx'
 import { Deployments } from './deployments.tsx'
 import { logsLink } from './logs.tsx'
@@ -85,5 +85,47 @@ function StackProblems({ stack: { name } }: { readonly stack: StackSummary }): V
         <ProblemDetails key={problem.key} problem={problem} isOnOwnPage={problem.summary ? undefined : true} />
       ))}
     />
+  )
+}
+
+/** Lists the stacks, each with the health of its worst service. */
+export function StacksView(): VNode {
+  const stacks = stackSummaries(useDashboard().overview)
+  const addressesOf = useAddresses()
+  return (
+    <>
+      <Heading title="Stacks" text={counted(stacks.length, 'stack')}>
+        {useHasRole('admin') && (
+          <a class="button primary" href={linkTo('stack-file')}>
+            Deploy a file…
+          </a>
+        )}
+      </Heading>
+      <Panel title="Stacks and their services">
+        {stacks.length === 0 ? (
+          <p class="dim">
+            None. <code>shoal up</code> deploys a Compose project as a stack.
+          </p>
+        ) : (
+          <Table isStacked label="Stacks" columns={['Stack', 'Tasks', 'Services', 'Addresses']}>
+            {stacks.map(({ name, services, running, wanted, worst }) => (
+              <tr key={name}>
+                <th scope="row">
+                  <a class="link" href={linkTo('stack', name)}>
+                    {name}
+                  </a>
+                  <HealthTag summary={worst} />
+                </th>
+                <td>
+                  <b>{running}</b> / {wanted}
+                </td>
+                <td class="dim wrap">{services.map(({ service }) => shortName(service)).join(', ')}</td>
+                <td class="dim wrap">{services.flatMap(({ service }) => addressesOf(service)).join(', ')}</td>
+              </tr>
+            ))}
+          </Table>
+        )}
+      </Panel>
+    </>
   )
 }

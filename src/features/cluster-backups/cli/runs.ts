@@ -5,7 +5,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
+import { readSettingsFile } from '../../../cli/swarm/read-backup-settings.ts'
 import { BACKUPS_PATH, type BackupOrderJson } from '../model.ts'
 import { followRun, runFailed } from './follow-run.ts'
 

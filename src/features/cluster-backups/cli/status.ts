@@ -7,7 +7,7 @@ import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
-import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
+import { readSettingsFile } from '../../../cli/swarm/read-backup-settings.ts'
 import { BACKUPS_PATH, shortId, stackTitle, type BackupOverviewJson } from '../model.ts'
 
 export const BACKUP_STATUS = command({

@@ -1,6 +1,6 @@
 import type { FeatureParts, LeaderService } from '../../../../manager/feature/feature.ts'
 import type { BackupRun } from '../../../api/generated/cluster-backups.ts'
-import { Alarm } from '../../../base/async/alarm.ts'
+import { Alarm } from '../../../base/async/wakeup.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { createId } from '../../../base/ids.ts'
 import { runBackup } from './create-backup.ts'

@@ -1,5 +1,5 @@
 /** Copies objects from a backup into a running cluster, which keeps its own nodes, keys and join tokens. */
-import { applyNetwork } from '../../../../manager/stack/apply-networks.ts'
+import { applyNetwork } from '../../../../manager/stack/apply-resources.ts'
 import { blobIdsOfStack, isEarlierVersion } from '../../../../manager/store/blob-versions.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { ObjectKind, ObjectTypes, StoreTx, StoreView } from '../../../../manager/store/object-store.ts'

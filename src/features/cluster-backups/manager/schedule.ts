@@ -5,9 +5,9 @@ import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { EnableBackupsRequest } from '../../../api/generated/cluster-backups.ts'
 import { versionNeeded, withVersions } from '../../../api/swarm/capability.ts'
-import { KEEP_SYNTAX, keepOptions } from '../../../api/swarm/volume/backup-labels.ts'
-import { badSettings } from '../../../api/swarm/volume/backup-repository.ts'
+import { KEEP_SYNTAX, keepOptions } from '../../../api/swarm/volume/volume-labels.ts'
 import {
+  badSettings,
   CLUSTER_BACKUP_SECRET,
   parseBackupSettings,
   settingsForNodes,

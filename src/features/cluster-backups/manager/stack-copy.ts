@@ -1,7 +1,6 @@
 /** One stack as a backup has it, and the transaction that starts it. */
 import { newTask } from '../../../../manager/orchestrator/new-task.ts'
-import { applyBlob } from '../../../../manager/stack/apply-blobs.ts'
-import { applyNetwork } from '../../../../manager/stack/apply-networks.ts'
+import { applyBlob, applyNetwork } from '../../../../manager/stack/apply-resources.ts'
 import { applyServices } from '../../../../manager/stack/apply-services.ts'
 import { changeStack } from '../../../../manager/stack/change-stack.ts'
 import { blobIdsOf, blobNameOf, type BlobKind } from '../../../../manager/store/blob-versions.ts'

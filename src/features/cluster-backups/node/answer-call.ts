@@ -10,8 +10,7 @@ import type {
   RepositoryVerb,
   SavedImage,
 } from '../../../api/generated/cluster-backups.ts'
-import { badSettings } from '../../../api/swarm/volume/backup-repository.ts'
-import { parseBackupSettings, STATE_KEY_VARIABLE } from '../../../api/swarm/volume/backup-settings.ts'
+import { badSettings, parseBackupSettings, STATE_KEY_VARIABLE } from '../../../api/swarm/volume/backup-settings.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { streamOf } from '../../../base/rpc.ts'
 import { VERSION } from '../../../base/version.ts'

@@ -1,7 +1,7 @@
 import { make } from '../../../api/codec/codec.ts'
 import type { RepositoryAnswer, RepositoryCall } from '../../../api/generated/cluster-backups.ts'
 import { CLUSTER_BACKUPS_RPC } from '../../../api/generated/methods.ts'
-import { Alarm } from '../../../base/async/alarm.ts'
+import { Alarm } from '../../../base/async/wakeup.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { streamOf, type RpcClient } from '../../../base/rpc.ts'

@@ -1,6 +1,6 @@
 /** How the cluster's backups appear among the snapshots of a restic repository. */
 import type { BackupEntry, BackupReason } from '../../../api/generated/cluster-backups.ts'
-import { keepOptions } from '../../../api/swarm/volume/backup-labels.ts'
+import { keepOptions } from '../../../api/swarm/volume/volume-labels.ts'
 import { Restic, retryWhileLocked } from '../../../daemon/restic/restic.ts'
 import { SNAPSHOT_POOL } from '../model.ts'
 

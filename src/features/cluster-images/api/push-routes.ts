@@ -15,7 +15,7 @@ import type {
 import type { ImageHolder, ListImagesResponse } from '../../../api/generated/images.ts'
 import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
-import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
+import { normalizeArchitecture } from '../../../api/swarm/task-images.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isInScope, outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { messageOf, ShoalError, hasCode } from '../../../base/errors.ts'

@@ -1,5 +1,5 @@
 import { BUILDER_LABEL, type BuilderJson } from '../../../api/engine/pushed-image-json.ts'
-import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
+import { normalizeArchitecture } from '../../../api/swarm/task-images.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 /** The platforms of all nodes. Down nodes are included, so that an image's digest does not depend on node health. */

@@ -1,7 +1,6 @@
-import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage } from '../../../../manager/store/image-catalog.ts'
+import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage, tryParse } from '../../../../manager/store/image-catalog.ts'
 import { isOfOtherStack } from '../../../../manager/store/image-use.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
-import { tryParse } from '../../../../manager/store/pushed-versions.ts'
 import { familiarRepository } from '../../../api/engine/image-reference.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { isNamedForStack, stackImagePrefix } from '../../../api/swarm/stack-image-names.ts'

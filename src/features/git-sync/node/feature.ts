@@ -7,7 +7,7 @@ import { streamOf, type RpcClient } from '../../../base/rpc.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
 import { proxiesOf } from '../../../daemon/config/proxies.ts'
 import type { DaemonDeps, NodeFeature } from '../../../daemon/node-feature.ts'
-import type { GitSyncer, GitSyncerDeps } from './git-syncer.ts'
+import type { GitSyncer, GitSyncerDeps } from './stack-follower.ts'
 
 /** Fetches and deploys followed repositories on the leader's host. */
 export const GIT_SYNC_NODE: NodeFeature = { withDaemon: runGitSync }
@@ -35,7 +35,7 @@ async function runGitSync(deps: Deps, signal: AbortSignal): Promise<void> {
       logger.warn('cannot remove the checkouts of an earlier daemon', { err }),
     )
   const follow: SyncJobDeps['follow'] = async (job, shared) =>
-    (await import('./git-syncer.ts')).createGitSyncer(job, join(live.current.dataRoot, 'follow', job.name), {
+    (await import('./stack-follower.ts')).createGitSyncer(job, join(live.current.dataRoot, 'follow', job.name), {
       ...shared,
       server,
       root: sandboxRoot(live.current),

@@ -10,7 +10,7 @@ import type { StoreTx, StoreView } from '../../../../manager/store/object-store.
 import { make } from '../../../api/codec/codec.ts'
 import type { ImageWatch, RegistryTopic, SeenImage } from '../../../api/generated/image-updates.ts'
 import type { Service } from '../../../api/generated/objects.ts'
-import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
+import { normalizeArchitecture } from '../../../api/swarm/task-images.ts'
 import { WINDOW_LABEL, withImage, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
 import { IMAGE_UPDATES, stackOf } from '../../../api/swarm/stack.ts'
 import { safeError } from '../../../api/swarm/trouble/new-trouble.ts'

@@ -8,7 +8,7 @@ import { untilAborted } from '../../../base/async/abort.ts'
 import { checkImagePolicy, managerDowngradeWarnings, keepUpdatedImage } from './admission.ts'
 import { nextUpdateOf } from './check-service.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { findImageUpdateProblems, withSkippedImageNotes } from './problems.ts'
+import { findImageUpdateProblems, withSkippedImageNotes } from './findings.ts'
 import { IMAGE_WATCH, imageWatchOf } from './records.ts'
 import { RegistryRelay } from './registry-lookups.ts'
 

@@ -12,7 +12,7 @@ import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { managerFeatures } from '../../manager.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { findImageUpdateProblems } from './problems.ts'
+import { findImageUpdateProblems } from './findings.ts'
 import { IMAGE_WATCH } from './records.ts'
 import type { QueryRegistry } from './registry-lookups.ts'
 

@@ -1,9 +1,14 @@
 import type { HttpCertificate } from '../../../api/generated/objects.ts'
 import type { AcmeSettings } from '../../../api/swarm/http/acme-settings.ts'
 import { certificateSecretName, wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
-import { refusalCauseOf, refusalRemedy } from '../../../api/swarm/http/certificate-remedies.ts'
-import { coversNames, newOrderLimit, renewalTimeMs } from '../../../api/swarm/http/certificate-status.ts'
-import { isExpiringSoon, isNotYetValid } from '../../../api/swarm/http/certificate-validity.ts'
+import { refusalCauseOf, refusalRemedy } from '../../../api/swarm/http/remedies.ts'
+import {
+  coversNames,
+  isExpiringSoon,
+  isNotYetValid,
+  newOrderLimit,
+  renewalTimeMs,
+} from '../../../api/swarm/http/certificate-status.ts'
 import type { HttpRoute } from '../../../api/swarm/http/http-route.ts'
 import type { RefusalCause } from '../../../base/certificate-authority.ts'
 import { timeText } from '../../../http/convert/json-value.ts'

@@ -6,7 +6,7 @@ import { DASHBOARD_NAME, dashboardOf, dashboardRoutes } from '../../../api/swarm
 import type { HttpRoute, HttpRoutes } from '../../../api/swarm/http/http-route.ts'
 import { hasHttpIngress, HTTP_NODES, isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
 import { labelMistakes, meantHosts } from '../../../api/swarm/http/label-mistakes.ts'
-import { faultRemedy } from '../../../api/swarm/http/node-faults.ts'
+import { faultRemedy } from '../../../api/swarm/http/remedies.ts'
 import { protectionNotes } from '../../../api/swarm/http/protection.ts'
 import { isRouted } from '../../../api/swarm/http/read-http-routes.ts'
 import { middlewareNames } from '../../../api/swarm/http/route-parts.ts'

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net'
 import type { PortProbe } from '../../../../agent/exec/await-ports.ts'
-import type { IngressProxy } from '../../../../agent/exec/ingress-proxy.ts'
+import type { IngressProxy } from '../../../../agent/exec/feature-hooks.ts'
 import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
 import type { ChallengeZone } from '../../../../agent/network/dns/challenge-answer.ts'
 import { ChallengeServer } from '../../../../agent/network/dns/challenge-server.ts'

@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { IngressProxy } from '../../../../agent/exec/ingress-proxy.ts'
+import type { IngressProxy } from '../../../../agent/exec/feature-hooks.ts'
 import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
 import { ManagerConnectionPool } from '../../../../agent/manager-connection-pool.ts'
 import { make } from '../../../api/codec/codec.ts'

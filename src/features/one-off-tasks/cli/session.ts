@@ -5,7 +5,7 @@ import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { jsonLines } from '../../../base/text/json-lines.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { forwardSignals } from '../../../cli/terminal/signals.ts'
-import { relayStdio } from '../../../cli/terminal/talk.ts'
+import { relayStdio } from '../../../cli/terminal/relay-stdio.ts'
 import { forwardResizes } from '../../../cli/terminal/window.ts'
 import type { OneOffJson } from '../model.ts'
 

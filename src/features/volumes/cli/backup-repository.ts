@@ -8,7 +8,7 @@ import { askHidden } from '../../../cli/ask.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { text, type FlagValues } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { readSettingsFile } from '../../../cli/swarm/read-settings.ts'
+import { readSettingsFile } from '../../../cli/swarm/read-backup-settings.ts'
 import type { RepositorySelectorJson } from '../model.ts'
 
 export const REPOSITORY_FLAGS = {

@@ -9,7 +9,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { isPrimary } from '../../../../manager/store/volume-records.ts'
 import type { Node, Task } from '../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../api/swarm/capability.ts'
-import { zoneOf } from '../../../api/swarm/labels/node-zone.ts'
+import { zoneOf } from '../../../api/swarm/labels/node-labels.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import {
   isOrphanedSecondary,

@@ -11,12 +11,10 @@ import type {
   UnusedVolume,
 } from '../../../api/generated/volumes.ts'
 import { isTaskDesired } from '../../../api/swarm/task-state.ts'
-import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
-import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
+import { dataEpoch, originOf } from '../../../api/swarm/volume/data-epoch.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
+import { isClosed, newestCopy, timeText, volumeState, withoutKeys } from '../../../api/swarm/volume/volume-state.ts'
 import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isClosed, newestCopy, timeText, volumeState } from '../../../api/swarm/volume/volume-state.ts'
 import type { NodeInventories } from './node-inventories.ts'
 import { prospectiveTasksOf, unboundTaskOn } from '../../../../manager/store/volume-group.ts'
 

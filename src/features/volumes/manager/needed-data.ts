@@ -5,8 +5,7 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import type { CopyFate, JudgeCopyRequest } from '../../../api/generated/volumes.ts'
-import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
-import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
+import { dataEpoch, originOf } from '../../../api/swarm/volume/data-epoch.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import type { NodeInventories } from './node-inventories.ts'
 

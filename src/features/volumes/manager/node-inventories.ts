@@ -1,6 +1,6 @@
 import type { SetAside, VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import type { VolumeInventory, WatchVolumesRequest } from '../../../api/generated/volumes.ts'
-import { originOf } from '../../../api/swarm/volume/set-aside-names.ts'
+import { originOf } from '../../../api/swarm/volume/data-epoch.ts'
 
 export type NodeReport = Pick<WatchVolumesRequest, 'inventory' | 'held'>
 type IndexName = 'plain' | 'foreign' | 'empty' | 'origins' | 'held'

@@ -5,21 +5,21 @@ import { withHostnameOf } from '../../../../manager/store/replica-hostnames.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { volumesOfTask } from '../../../../manager/store/volume-records.ts'
 import type { Service, Volume, VolumeSpec } from '../../../api/generated/objects.ts'
-import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../../api/swarm/update-state.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import { withLastGoodSpec } from '../../../api/swarm/last-good.ts'
 import { isOneOff } from '../../../api/swarm/one-off.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../../api/swarm/task-state.ts'
-import { BACKUP_LABELS } from '../../../api/swarm/volume/backup-labels.ts'
-import { stickyMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import {
+  BACKUP_LABELS,
   COPY_LABELS,
   HOOK_LABELS,
   SINGLE_WRITER_LABEL,
   storedVolumeSettings,
   volumeName,
 } from '../../../api/swarm/volume/volume-labels.ts'
+import { stickyMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { liveTasksOf, prospectiveTaskOfSlot, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
 
 /**

@@ -5,7 +5,7 @@ import type { Decision, Reconciler } from '../../../../manager/store/reconciler.
 import { activeSlots, isPrimary } from '../../../../manager/store/volume-records.ts'
 import type { Node, Task, Volume } from '../../../api/generated/objects.ts'
 import { supports } from '../../../api/swarm/capability.ts'
-import { hasUnfinishedUpdate } from '../../../api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../../api/swarm/update-state.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'

@@ -18,7 +18,7 @@ import type {
   WatchVolumesRequest,
   WatchVolumesResponse,
 } from '../../../api/generated/volumes.ts'
-import { withoutKeys } from '../../../api/swarm/volume/transfer-keys.ts'
+import { withoutKeys } from '../../../api/swarm/volume/volume-state.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { createLatch, type Latch } from '../../../base/async/latch.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'

@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StickyVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import { transferText, type VolumeSummary } from '../../../dashboard/model/volumes.ts'
-import { size } from '../../../dashboard/model/words.ts'
+import { size } from '../../../dashboard/model/format.ts'
 import { linkTo, useDashboard } from '../../../dashboard/page/dashboard.ts'
 import {
   Button,
@@ -14,8 +14,8 @@ import {
   Table,
   FetchError,
   When,
-} from '../../../dashboard/page/parts.tsx'
-import { OwnProblems, ProblemList, Prose } from '../../../dashboard/page/problem-list.tsx'
+} from '../../../dashboard/page/components.tsx'
+import { OwnProblems, ProblemList, Prose } from '../../../dashboard/page/trouble-list.tsx'
 import { request } from '../../../dashboard/page/session.ts'
 import type { BackupJson } from '../model.ts'
 import { NextBackup, useVolumes, VolumeProblem, VolumeTags } from './volumes.tsx'

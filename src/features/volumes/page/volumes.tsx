@@ -2,17 +2,25 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
 import { transferText, volumeSummaries, type VolumeSummary } from '../../../dashboard/model/volumes.ts'
-import { counted, firstSentence, percent } from '../../../dashboard/model/words.ts'
-import { linkTo, useDashboard } from '../../../dashboard/page/dashboard.ts'
-import { Heading, Mark, More, Panel, ServiceLink, Table, FetchError, When } from '../../../dashboard/page/parts.tsx'
-import { usePoll } from '../../../dashboard/page/polling.ts'
+import { counted, firstSentence, percent } from '../../../dashboard/model/format.ts'
+import { linkTo, useDashboard, usePoll } from '../../../dashboard/page/dashboard.ts'
+import {
+  Heading,
+  Mark,
+  More,
+  Panel,
+  ServiceLink,
+  Table,
+  FetchError,
+  When,
+} from '../../../dashboard/page/components.tsx'
 import {
   CauseAndRemedy,
   ProblemDetails,
   ProblemLine,
   ProblemList,
   Prose,
-} from '../../../dashboard/page/problem-list.tsx'
+} from '../../../dashboard/page/trouble-list.tsx'
 
 const POLL_MS = 3_000
 const ROWS_MAX = 200

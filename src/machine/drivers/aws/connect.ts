@@ -1,8 +1,9 @@
+import { createHmac } from 'node:crypto'
+import { sha256Hex } from '../../../system/sha256.ts'
 import { readCredential, readEndpoint, readVariable } from '../cloud/environment.ts'
 import { ProviderApi, type ApiSettings } from '../cloud/provider-api.ts'
 import type { Call } from '../cloud/provider.ts'
 import { badOption } from '../driver-options.ts'
-import { signPost } from './signature.ts'
 
 /** The region becomes part of a host name. */
 const REGION = /^[a-z]{2}(-[a-z]+){1,2}-\d{1,2}$/
@@ -44,4 +45,38 @@ export function connectAws(call: Call<'region'>, service: AwsService): ProviderA
     },
     readRefusal: service.readRefusal,
   })
+}
+
+export interface AwsCredentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+}
+
+export interface SignedPost {
+  readonly path: string
+  /** The headers to sign, with lower-case names. `host` and `x-amz-date` are required. */
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: string
+}
+
+const hmac = (key: Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
+
+/** The Authorization header (Signature Version 4) of a POST without a query string. */
+export function signPost(
+  { path, headers, body }: SignedPost,
+  region: string,
+  credentials: AwsCredentials,
+  service = 'ec2',
+): string {
+  const time = headers['x-amz-date'] ?? ''
+  const scope = [time.slice(0, 8), region, service, 'aws4_request']
+  const names = Object.keys(headers).sort()
+  const lines = names.map(name => `${name}:${headers[name]?.trim().replace(/\s+/g, ' ')}`)
+  const canonical = ['POST', path, '', ...lines, '', names.join(';'), sha256Hex(body)].join('\n')
+  const key = scope.reduce(hmac, Buffer.from(`AWS4${credentials.secretAccessKey}`))
+  const signature = hmac(key, ['AWS4-HMAC-SHA256', time, scope.join('/'), sha256Hex(canonical)].join('\n'))
+  return (
+    `AWS4-HMAC-SHA256 Credential=${credentials.accessKeyId}/${scope.join('/')}, ` +
+    `SignedHeaders=${names.join(';')}, Signature=${signature.toString('hex')}`
+  )
 }

@@ -1,6 +1,5 @@
 import { readCredential, readEndpoint } from '../cloud/environment.ts'
-import { oauthBearer } from '../cloud/oauth.ts'
-import { ProviderApi, type ApiRequest } from '../cloud/provider-api.ts'
+import { oauthBearer, ProviderApi, type ApiRequest } from '../cloud/provider-api.ts'
 import { reasonOf, unlessMissing, type Refusal } from '../cloud/provider-errors.ts'
 import type { Call } from '../cloud/provider.ts'
 import { waitFor } from '../wait-for.ts'

@@ -1,10 +1,10 @@
-import type { ErrorCode } from '../../../base/error-code.ts'
-import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
+import type { ErrorCode } from '../../../base/error-code.ts'
+import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { badOption, checkName, checkOrder, resolveOptions, type Settings } from '../driver-options.ts'
 import type {
-  DriverOptions,
   DriverDeps,
+  DriverOptions,
   MachineAction,
   MachineDriver,
   MachineOrder,
@@ -12,10 +12,9 @@ import type {
   Quote,
   TaggedResource,
 } from '../driver.ts'
-import { withLeftOver, withSentence } from './left-over.ts'
-import { power, waitForState } from './power.ts'
+import { waitFor } from '../wait-for.ts'
 import { nameTaken } from './provider-errors.ts'
-import type { Call, CloudMachine, Offer, Provider } from './provider.ts'
+import type { Call, CloudMachine, Offer, PowerAction, Provider } from './provider.ts'
 
 /** Error codes that mean the machine was not created. After other errors it may exist, and the next run resumes. */
 const NOT_CREATED_CODES: readonly ErrorCode[] = [
@@ -27,6 +26,8 @@ const NOT_CREATED_CODES: readonly ErrorCode[] = [
 ]
 /** Option values are restricted because they become parts of URLs. */
 const OPTION_VALUE = /^\w[\w.:/-]*$/
+
+const BILLED_KINDS = ['server', 'disk', 'address']
 
 export interface Cloud<Name extends string> {
   readonly name: string
@@ -203,4 +204,64 @@ async function withAlternatives(error: unknown, offer: Offer): Promise<unknown> 
   if (!hasCode(error, 'provider-capacity')) return error
   const choices = await offer.alternatives().catch(() => '')
   return withSentence(error, `Use ${choices || 'another --size or --region'}, or try again later`)
+}
+
+/** Returns a copy of the error with a sentence appended to its message. */
+function withSentence(error: unknown, sentence: string): ShoalError {
+  const message = `${messageOf(error).replace(/\.$/, '')}. ${sentence}`
+  return error instanceof ShoalError
+    ? new ShoalError(error.kind, error.code, message, { cause: error })
+    : new ShoalError('unknown', 'provider-refused', message, { cause: error })
+}
+
+/**
+ * Adds to an error what remains of a machine at its provider.
+ * @param left empty also when the provider could not be asked, or its lists lag behind
+ * @param command lists what is left
+ */
+function withLeftOver(error: unknown, name: string, left: readonly TaggedResource[], command: string): ShoalError {
+  if (left.length === 0) return withSentence(error, `Parts of ${name} may exist and be billed: "${command}" lists them`)
+  const lines = left.map(({ kind, id }) => `\n  ${kind} ${id}${BILLED_KINDS.includes(kind) ? ' (billed)' : ''}`)
+  const remedy = `Run the same command again, or delete them in the provider's console; "${command}" lists them`
+  return withSentence(error, `These parts of ${name} are still there:${lines.join('')}\n${remedy}`)
+}
+
+export async function power(
+  provider: Provider,
+  call: Call<string>,
+  found: CloudMachine,
+  action: PowerAction,
+): Promise<CloudMachine> {
+  const { name } = found
+  const target = action === 'start' ? 'running' : 'stopped'
+  // Providers refuse an action during another one. A kill must not wait for a shutdown that hangs.
+  const isReady = ({ state }: CloudMachine): boolean =>
+    state === 'running' || state === 'stopped' || (state === 'stopping' && action === 'kill')
+  const machine = await waitFor(`${name} to finish starting or stopping`, call, async () => {
+    const now = await provider.find(name)
+    if (now !== undefined) return isReady(now) && now
+    throw new ShoalError('not-found', 'provider-not-found', `${name} has just been deleted: create it again`)
+  })
+  if (machine.state !== target) {
+    try {
+      await provider.power(machine, action)
+    } catch (error) {
+      // If the first attempt worked but its response was lost, the retry is refused. Check the state before failing.
+      if ((await provider.find(name))?.state !== target) throw error
+    }
+  }
+  return waitForState(provider, call, name, target)
+}
+
+function waitForState(
+  provider: Provider,
+  call: Call<string>,
+  name: string,
+  state: 'running' | 'stopped',
+): Promise<CloudMachine> {
+  return waitFor(`${name} to be ${state}`, call, async () => {
+    const machine = await provider.find(name)
+    const hasAddresses = machine?.address !== undefined && machine.privateAddress !== undefined
+    return machine?.state === state && (state === 'stopped' || hasAddresses) && machine
+  })
 }

@@ -1,11 +1,22 @@
 import { CloudDriver } from '../cloud/cloud-driver.ts'
 import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
-import { CLUSTER_PORTS, fingerprintOf, PUBLIC_PORTS, TAG } from '../cloud/provider.ts'
-import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
+import {
+  CLUSTER_PORTS,
+  fingerprintOf,
+  PUBLIC_PORTS,
+  TAG,
+  type Call,
+  type CloudMachine,
+  type CloudResource,
+  type Offer,
+  type PowerAction,
+  type Provider,
+  type Request,
+} from '../cloud/provider.ts'
 import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
-import { connectDigitalOcean, list, TITLE } from './ocean-api.ts'
+import { connectDigitalOcean, list, TITLE } from './digitalocean-api.ts'
 import { offerOf } from './offer.ts'
 
 const DEFAULTS = { region: 'fra1', size: 's-1vcpu-2gb', image: 'debian-13-x64' }

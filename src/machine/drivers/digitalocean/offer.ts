@@ -3,7 +3,7 @@ import { unlessForbidden, unlessMissing } from '../cloud/provider-errors.ts'
 import type { Call, Offer, Request } from '../cloud/provider.ts'
 import { chooseSize, quotaObstacle, type Obstacle, type Size } from '../cloud/sizes.ts'
 import { unknownChoice } from '../driver-options.ts'
-import { list, TITLE } from './ocean-api.ts'
+import { list, TITLE } from './digitalocean-api.ts'
 
 interface Region {
   readonly slug: string

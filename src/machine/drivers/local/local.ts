@@ -20,8 +20,7 @@ import { DEBIAN_IMAGE, ensureDebianImage, IMAGE_PROGRAMS } from './debian-image.
 import { MachineStore, type MachineRecord } from './machine-store.ts'
 import { checkSubnet, connectTap, prefixOf, prefixOfSubnet, removeBridge } from './network.ts'
 import { localFailure, Programs, unusableHost } from './programs.ts'
-import { answersSsh, hasKvm, pressPowerButton, qemuPid, startQemu } from './qemu.ts'
-import { writeSeed } from './seed.ts'
+import { answersSsh, hasKvm, pressPowerButton, qemuPid, startQemu, writeSeed } from './qemu.ts'
 
 const ROOT = '/var/lib/shoal-local'
 const DEFAULTS = {

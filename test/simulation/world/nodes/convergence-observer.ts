@@ -1,6 +1,6 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { stackObjects } from '../../../../manager/store/stack-objects.ts'
-import { isRolling } from '../../../../src/api/swarm/checked-update.ts'
+import { isRolling } from '../../../../src/api/swarm/update-state.ts'
 import type { Secret, Service, Task } from '../../../../src/api/generated/objects.ts'
 import {
   hasStopped,

@@ -1,7 +1,7 @@
 /** Readers that keep a copy of the cluster from a stream of changes. The copy must follow the store. */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { MANAGER_ADMIN_RPC } from '../../../../src/api/generated/methods.ts'
-import type { RowChanges } from '../../../../src/api/dashboard/row-changes.ts'
+import type { RowChanges } from '../../../../src/api/dashboard/live.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import type { WatchPosition } from '../../../../src/http/routes/control-backend.ts'
 import { ignoreFailure } from '../commands.ts'

@@ -28,7 +28,7 @@ export const JOBS: WorldFeature = {
       invariant: 'RunsOnce',
       edits: [
         {
-          file: 'manager/schedule/tend-schedule.ts',
+          file: 'manager/schedule/apply-schedule.ts',
           from: 'noteRun(next, run, nowMs)',
           to: 'noteRun({ ...next, nextRunMs: nowMs + 30000 }, run, nowMs)',
         },

@@ -1,6 +1,6 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
-import { hasFailedUpdate } from '../../../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate } from '../../../../src/api/swarm/update-state.ts'
 import type { Service, Task } from '../../../../src/api/generated/objects.ts'
 import { isTaskLive, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Trouble } from '../../../../src/api/generated/troubles.ts'

@@ -1,13 +1,16 @@
 import type { HttpTarget } from '../http-route.ts'
 import type { HttpStep } from '../http-step.ts'
 import { badLabelText, listOf, checkCertifiable, shown, stickyCookie, type Label } from '../http-values.ts'
+import type { LabelReport } from '../label-report.ts'
 import type { TraefikMiddlewares } from './combined.ts'
 import { lowerCase, nameWithoutProvider } from './config.ts'
+import type { RegexRedirect } from './middlewares.ts'
 import type { TraefikOptions, UnreadOptions } from './options.ts'
 import { readPriority, type Priority } from './priorities.ts'
-import { classifyRedirects } from './redirect.ts'
 import { readTraefikRule } from './rule.ts'
 import type { TraefikServices } from './services.ts'
+
+const SAMPLE_PATHS = ['/', '/a/b?c=d']
 
 /** What a router does with a host and path on one port. */
 export interface Front {
@@ -128,4 +131,48 @@ function hasTls(options: TraefikOptions): boolean {
     throw badLabelText(settings, 'the ingress has no TLS options, such as certificates of clients; leave the label out')
   options.label('tls.certresolver')
   return options.has('tls') && /^(?:true)?$/i.test(options.text('tls'))
+}
+
+/**
+ * Classifies regex redirects by trying them on sample URLs of the hosts. Nodes of 0.1.0 support only redirects that
+ * lead to HTTPS or change `www.`.
+ * @returns whether one of them sends all plain HTTP to HTTPS
+ */
+function classifyRedirects(
+  redirects: readonly RegexRedirect[],
+  hosts: ReadonlySet<string>,
+  report: LabelReport,
+): boolean {
+  let secures = false
+  for (const redirect of redirects) {
+    const outcomes = [...hosts].map(host =>
+      (['http', 'https'] as const).map(scheme => steadyOutcome(redirect, scheme, host.replace('*', 'a'))),
+    )
+    const found = outcomes.flat().filter(each => each !== undefined)
+    if (found.length === 0 || found.includes('elsewhere')) report.newer(redirect.label)
+    secures ||= outcomes.some(([plain]) => plain === 'https')
+  }
+  return secures
+}
+
+type Outcome = 'www' | 'https' | 'elsewhere' | undefined
+
+function steadyOutcome(redirect: RegexRedirect, scheme: 'http' | 'https', host: string): Outcome {
+  const [first, ...others] = SAMPLE_PATHS.map(path => redirectOutcome(redirect, scheme, host, path))
+  return others.every(each => each === first) ? first : 'elsewhere'
+}
+
+function redirectOutcome(
+  { expression, replacement }: RegexRedirect,
+  scheme: 'http' | 'https',
+  host: string,
+  path: string,
+): Outcome {
+  const before = `${scheme}://${host}${path}`
+  const after = expression.replaceAll(before, replacement) ?? before
+  if (after === before) return undefined
+  const [, newScheme = '', newHost = '', rest = ''] = /^(https?):\/\/([^/]*)(.*)$/.exec(after) ?? []
+  if (rest !== path || (newScheme === 'http' && scheme === 'https')) return 'elsewhere'
+  if (newHost === host) return 'https'
+  return newHost === `www.${host}` || host === `www.${newHost}` ? 'www' : 'elsewhere'
 }

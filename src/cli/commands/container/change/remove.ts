@@ -1,9 +1,11 @@
 import { ShoalError } from '../../../../base/errors.ts'
 import { printError } from '../../../cli-context.ts'
 import { command } from '../../../command/command.ts'
+import { filterQuery, filters } from '../../../command/flag-lists.ts'
 import { toggle } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
-import { containerPath } from '../../../container/path-of.ts'
+import { containerPath } from '../../../container/container-path.ts'
+import { confirmPrune, printReclaimed, prune } from '../../../prune.ts'
 
 export const CONTAINER_REMOVE = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -26,4 +28,18 @@ export const CONTAINER_REMOVE = command({
         return undefined
       }
     }),
+})
+
+export const CONTAINER_PRUNE = command({
+  usage: '[OPTIONS]',
+  examples: ['shoal container prune --filter until=24h'],
+  words: [0, 0],
+  flags: {
+    filter: filters('Filter the containers to remove, such as until=24h or label=temporary'),
+    force: toggle('Do not ask for confirmation', { short: 'f' }),
+  },
+  run: async (context, { flags: { filter, force } }) => {
+    if (!(await confirmPrune(context, force, 'This will remove all stopped containers.'))) return
+    printReclaimed(context, await prune(context, 'containers', { filters: filterQuery(filter) }))
+  },
 })

@@ -3,9 +3,9 @@ import { command } from '../../../command/command.ts'
 import { size, text } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
 import { badUsage } from '../../../command/parse.ts'
-import { restartPolicyOf } from '../../../container/life.ts'
+import { restartPolicyOf } from '../../../container/lifecycle.ts'
+import { containerPath } from '../../../container/container-path.ts'
 import { RESOURCE_FLAGS, resourcesOf } from '../../../container/resources.ts'
-import { containerPath } from '../../../container/path-of.ts'
 
 export const CONTAINER_UPDATE = command({
   usage: '[OPTIONS] CONTAINER [CONTAINER...]',
@@ -27,5 +27,15 @@ export const CONTAINER_UPDATE = command({
       for (const warning of warnings ?? []) printError(context, `WARNING: ${warning}`)
       return name
     })
+  },
+})
+
+export const CONTAINER_RENAME = command({
+  usage: 'CONTAINER NEW_NAME',
+  examples: ['shoal rename web web-old'],
+  words: [2, 2],
+  flags: {},
+  run: async (context, { words: [name = '', to = ''] }) => {
+    await context.api().post(`${containerPath(name)}/rename`, undefined, { name: to })
   },
 })

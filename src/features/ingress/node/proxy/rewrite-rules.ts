@@ -1,5 +1,5 @@
 import type { PathRedirect, Rewrite, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
+import { normalPath } from '../../../../api/swarm/http/http-route.ts'
 import type { Pcre } from '../../../../base/go-regexp/go-regexp-pcre.ts'
 import { escapeLogFormat, quoted, quoteLogFormat } from './quote.ts'
 import { varFoundCondition, QUERY_STRING_FORMAT, directResponseRules, type StepContext } from './rule-helpers.ts'

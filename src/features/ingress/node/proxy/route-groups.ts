@@ -1,7 +1,6 @@
 import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
-import type { HttpRoute, HttpTarget } from '../../../../api/swarm/http/http-route.ts'
+import { normalPath, type HttpRoute, type HttpTarget } from '../../../../api/swarm/http/http-route.ts'
 import type { HttpStep, StepOf } from '../../../../api/swarm/http/http-step.ts'
-import { normalPath } from '../../../../api/swarm/http/normal-path.ts'
 import { sharedSteps } from '../../../../api/swarm/http/own-steps.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
 import type { IngressBackend } from './ingress-state.ts'

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import type { ProxyControl } from '../../../../../agent/haproxy/proxy-control.ts'
 import type { KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
-import { UPDATE_FAULT } from '../../../../api/swarm/http/node-faults.ts'
+import { UPDATE_FAULT } from '../../../../api/swarm/http/remedies.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'

@@ -16,15 +16,15 @@ import {
   BACKUP_LABEL,
   KEEP_SYNTAX,
   keepOptions,
+  settingsOf,
   type BackupPolicy,
-} from '../../../../api/swarm/volume/backup-labels.ts'
-import { badSettings } from '../../../../api/swarm/volume/backup-repository.ts'
+} from '../../../../api/swarm/volume/volume-labels.ts'
 import {
+  badSettings,
   CLUSTER_BACKUP_SECRET,
   decodeSettings,
   settingsForNodes,
 } from '../../../../api/swarm/volume/backup-settings.ts'
-import { settingsOf } from '../../../../api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { findOrRegisterVolume } from '../find-volume.ts'

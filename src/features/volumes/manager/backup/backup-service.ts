@@ -21,7 +21,7 @@ import type {
 import type { Node } from '../../../../api/generated/objects.ts'
 import { supports, versionNeeded } from '../../../../api/swarm/capability.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
-import { withoutKeys } from '../../../../api/swarm/volume/transfer-keys.ts'
+import { withoutKeys } from '../../../../api/swarm/volume/volume-state.ts'
 import { volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { abortable } from '../../../../base/async/abort.ts'
 import { createLatch } from '../../../../base/async/latch.ts'

@@ -1,6 +1,6 @@
 import type { Backup } from '../../../../api/generated/backups.ts'
 import type { BackupResult } from '../../../../api/generated/objects.ts'
-import { keepOptions } from '../../../../api/swarm/volume/backup-labels.ts'
+import { keepOptions } from '../../../../api/swarm/volume/volume-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
 import {
   COMPLETE_TAG,

@@ -1,0 +1,144 @@
+import type { NetworkFault } from '../../../src/api/engine/network-examination.ts'
+import type { NetworkKernel } from '../../kernel/network-kernel.ts'
+import { HOST_TABLE, HOST_TABLE6 } from '../bridge/firewall-rules.ts'
+import type { HostFirewall } from '../bridge/host-firewall.ts'
+import type { ContainerState } from '../container-attachments.ts'
+import type { NetworkedContainer } from '../container-networks.ts'
+import { addressesIn } from '../dns/all-addresses.ts'
+import type { EndpointRecord } from '../network-records.ts'
+import type { OverlayNetwork } from '../overlay/overlay-network.ts'
+import { linkDifferences } from './compare-links.ts'
+import type { KernelRules } from './kernel-rules.ts'
+import { linkFaults, RESTART_REMEDY, ruleFaults } from './overlay-faults.ts'
+
+/** Faults that keep one container from reaching others. */
+export async function containerFaults(
+  kernel: NetworkKernel,
+  of: {
+    readonly network: OverlayNetwork
+    readonly container: NetworkedContainer
+    readonly endpoint: EndpointRecord
+    readonly state: ContainerState
+    readonly rules: KernelRules
+  },
+): Promise<readonly NetworkFault[]> {
+  const { network, container, endpoint, state, rules } = of
+  const { netns, resolver, replies } = state
+  if (!kernel.netns.exists(netns)) return []
+  const Network = network.table.name
+  const { here, inside } = network.plugged(netns, endpoint)
+  const differences = [...linkDifferences(kernel, network.sandboxPath, here), ...linkDifferences(kernel, netns, inside)]
+  const [cut] = differences
+  const faults: NetworkFault[] = []
+  if (cut !== undefined)
+    faults.push({
+      Code: 'task-cut-off',
+      Network,
+      Problem: `the container ${container.name} is not connected: ${describe(cut.operation)} is ${cut.found}`,
+      Remedy: 'restart the container, or let its service replace it (docker service update --force)',
+      Explains: addressesIn(endpoint),
+    })
+  const isChanged = async (wanted: string | undefined): Promise<boolean> =>
+    wanted !== undefined && (await rules.allDifferences(netns, wanted)).length > 0
+  if (network.table.ingress && (await isChanged(replies)))
+    faults.push({
+      Code: 'container-rules',
+      Network,
+      Problem:
+        `the container ${container.name} does not answer clients of published ports: ` +
+        'its rules for replies were changed',
+      Remedy: `${RESTART_REMEDY}. A program in the container changes its nftables: does it need NET_ADMIN?`,
+    })
+  if (!network.table.ingress && (await isChanged(resolver)))
+    faults.push({
+      Code: 'names-wrong',
+      Network,
+      Problem: `the container ${container.name} cannot resolve names: its rules for port 53 were changed`,
+      Remedy: `${RESTART_REMEDY}. A program in the container changes its nftables: does it need NET_ADMIN?`,
+    })
+  return faults
+}
+
+function describe(operation: { readonly kind: string }): string {
+  const { link, name, cidr } = operation as { readonly link?: string; readonly name?: string; readonly cidr?: string }
+  return cidr === undefined ? `its interface ${name ?? link ?? ''}` : `its address ${cidr}`
+}
+
+/** Faults that keep all containers of this host from reaching others. */
+export async function hostFaults(
+  kernel: Pick<NetworkKernel, 'netns'>,
+  firewall: Pick<HostFirewall, 'rules' | 'warnings' | 'forwards'>,
+  rules: KernelRules,
+): Promise<readonly NetworkFault[]> {
+  const text = firewall.rules()
+  const changed: string[] = []
+  for (const table of [HOST_TABLE, HOST_TABLE6])
+    if (text.includes(`table ${table} {`)) {
+      const differences = await rules.differences(undefined, table, text)
+      changed.push(...differences.map(({ part }) => `${table}, ${part}`))
+    }
+  return [
+    ...(firewall.forwards && kernel.netns.readSysctl(undefined, 'ipv4/ip_forward') === '0'
+      ? [
+          {
+            Code: 'setting-off' as const,
+            Problem:
+              'this host does not forward packets: containers reach nothing outside, and published ports do not answer',
+            Remedy: 'sysctl -w net.ipv4.ip_forward=1; then find what disables it (grep -r ip_forward /etc/sysctl*)',
+          },
+        ]
+      : []),
+    ...(changed.length === 0
+      ? []
+      : [
+          {
+            Code: 'rules-differ' as const,
+            Problem: `another program has changed the rules of the networks (${changed.join('; ')})`,
+            Remedy: RESTART_REMEDY,
+          },
+        ]),
+    ...firewall.warnings().map((warning): NetworkFault => ({
+      Code: 'firewall-drops',
+      Problem: warning.replace(/^WARNING: /, '').replace(/\. .*$/s, ''),
+      Remedy: warning.replace(/^.*?\. /s, ''),
+    })),
+  ]
+}
+
+/** Differences between a network's sandbox and the state that the daemon wrote. */
+export async function sandboxFaults(
+  kernel: NetworkKernel,
+  network: OverlayNetwork,
+  rules: KernelRules,
+): Promise<readonly NetworkFault[]> {
+  const { sandboxPath, table } = network
+  if (!kernel.netns.exists(sandboxPath))
+    return [
+      {
+        Code: 'tunnel-broken',
+        Network: table.name,
+        Problem: "the network's namespace is gone",
+        Remedy: RESTART_REMEDY,
+        Explains: ['*'],
+      },
+    ]
+  const state = network.state()
+  const off = Object.entries(state.sysctls).filter(([key, value]) => {
+    const found = kernel.netns.readSysctl(sandboxPath, key)
+    return found !== '' && found !== value
+  })
+  // The set `reachable` of isolated networks differs on healthy hosts too.
+  const changed = (await rules.allDifferences(sandboxPath, state.rules)).filter(({ part }) => part !== 'set reachable')
+  return [
+    ...off.map(([key, value]): NetworkFault => ({
+      Code: 'setting-off',
+      Network: table.name,
+      Problem:
+        `the setting net.${key.replaceAll('/', '.')} of the network is not ${value}: ` +
+        'virtual IPs and published ports do not work',
+      Remedy: RESTART_REMEDY,
+    })),
+    ...linkFaults(table, linkDifferences(kernel, sandboxPath, state.links)),
+    ...ruleFaults(table, changed),
+  ]
+}

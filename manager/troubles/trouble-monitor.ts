@@ -1,0 +1,134 @@
+import type { ListTroublesResponse, Trouble } from '../../src/api/generated/troubles.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { LeaderService } from '../feature/feature.ts'
+import { followStore } from '../store/follow-store.ts'
+import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
+import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
+import { MINUTE_MS, SECOND_MS, type ProblemHooks } from './finding.ts'
+import type { ManagerReachability } from './node-findings.ts'
+import { NodeReportCache } from './node-report-cache.ts'
+import { ProblemDetector } from './trouble-detector.ts'
+import { SETTLE_MS, ProblemTracker } from './trouble-tracker.ts'
+
+export const TROUBLES_MAX = 200
+const POLL_INTERVAL_MS = 5 * SECOND_MS
+/** Maximum age of the trouble list that a reader gets. */
+const LIST_AGE_MAX_MS = SECOND_MS
+/** Evaluation interval of a healthy, unchanged cluster, where only a passing deadline can cause a trouble. */
+const IDLE_POLL_INTERVAL_MS = MINUTE_MS
+
+export interface ProblemMonitorDeps {
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly nodeId: string
+  readonly features: readonly ProblemHooks[]
+  readonly managers: () => readonly ManagerReachability[]
+  /** The last list of the previous leader. */
+  readonly inherited: readonly Trouble[]
+  readonly onList: (answer: ListTroublesResponse) => void
+}
+
+/** The inputs and the time of one evaluation, for detecting that nothing has changed since. */
+interface Evaluation {
+  readonly view: StoreView
+  readonly managers: string
+  readonly atMs: number
+}
+
+/** Periodically evaluates the cluster's troubles while this manager is the leader. Writes nothing to the store. */
+export class ProblemMonitor implements LeaderService {
+  readonly reports: NodeReportCache
+  readonly #deps: ProblemMonitorDeps
+  readonly #group: TaskGroup
+  readonly #detector: ProblemDetector
+  readonly #tracker: ProblemTracker
+  readonly #startedMs: number
+  readonly #startedWallMs: number
+  #inventories = (): VolumeInventories => NO_INVENTORIES
+  #view: StoreView | undefined
+  #last: Evaluation | undefined
+
+  constructor(deps: ProblemMonitorDeps) {
+    this.#deps = deps
+    this.#detector = new ProblemDetector(deps.features)
+    this.#group = new TaskGroup(deps.logger)
+    this.reports = new NodeReportCache(deps.clock)
+    this.#tracker = new ProblemTracker(deps.inherited, deps.clock.nowMs())
+    this.#startedMs = deps.clock.monotonicMs()
+    this.#startedWallMs = deps.clock.nowMs()
+  }
+
+  /** Sets the source of the nodes' volume lists, which show where data from before a failover is kept. */
+  useInventories(inventories: () => VolumeInventories): void {
+    this.#inventories = inventories
+  }
+
+  start(): void {
+    const onCommit = (commit: StoreCommit): void => {
+      this.#detector.follow(commit)
+      this.#view = commit.view
+    }
+    this.#group.run('follow the store for troubles', signal => followStore(this.#deps, onCommit, signal))
+    this.#group.run('detect problems', async signal => {
+      for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
+    })
+  }
+
+  /** Evaluates the troubles and passes the list to `onList`, unless the last list is still fresh. */
+  refresh(): void {
+    const [view, managers, atMs] = [this.#view, this.#deps.managers(), this.#deps.clock.monotonicMs()]
+    if (view === undefined) return
+    const [last, now] = [this.#last, { view, atMs, managers: JSON.stringify(managers) }]
+    if (last !== undefined && atMs - last.atMs < (this.#isIdle(last, now) ? IDLE_POLL_INTERVAL_MS : LIST_AGE_MAX_MS))
+      return
+    this.#last = now
+    try {
+      this.#evaluate(view, managers)
+    } catch (err) {
+      this.#deps.logger.error('problem detection failed', { err })
+    }
+  }
+
+  isFound(id: string): boolean {
+    return this.#tracker.has(id)
+  }
+
+  isEnding(id: string): boolean {
+    return this.#tracker.isEnding(id)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+    this.#view = undefined
+  }
+
+  #isIdle(last: Evaluation, now: Evaluation): boolean {
+    const isSame = last.view === now.view && last.managers === now.managers && last.atMs - this.#startedMs >= SETTLE_MS
+    return isSame && this.#tracker.isEmpty && this.reports.isEmpty && !this.#detector.isWaiting
+  }
+
+  #evaluate(view: StoreView, managers: readonly ManagerReachability[]): void {
+    const { clock, nodeId, inherited, onList } = this.#deps
+    const nowMs = clock.nowMs()
+    const findings = this.#detector.find(
+      { view, nowMs, open: this.#tracker.open },
+      managers,
+      this.reports,
+      this.#inventories(),
+    )
+    const troubles = this.#tracker.update(findings, nowMs)
+    // If this leader initialized the cluster, there are no earlier troubles to rediscover.
+    const isNewCluster = inherited.length === 0 && (view.cluster()?.meta?.createdAtMs ?? 0) >= this.#startedWallMs
+    onList({
+      list: {
+        troubles: troubles.slice(0, TROUBLES_MAX),
+        omitted: Math.max(0, troubles.length - TROUBLES_MAX),
+        isSettled: isNewCluster || clock.monotonicMs() - this.#startedMs >= SETTLE_MS,
+      },
+      counts: this.#detector.count(view, managers, nodeId),
+    })
+  }
+}

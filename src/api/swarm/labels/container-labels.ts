@@ -1,0 +1,21 @@
+import { portSourceLabels } from '../../engine/port-sources.ts'
+import type { ServiceSpec } from '../../generated/specs.ts'
+import type { Labels } from './label-values.ts'
+
+/** `shoal.*` labels that are set only on the containers, where they have no effect. */
+export function misplacedLabels(spec: ServiceSpec | undefined): readonly string[] {
+  const own = { ...spec?.annotations?.labels, ...portLabelsOf(spec) }
+  return Object.keys(spec?.task?.container?.labels ?? {}).filter(key => key.startsWith('shoal.') && !(key in own))
+}
+
+export function misplacedText(label: string): string {
+  return `label ${label} has no effect on containers: put it on the service (deploy.labels in a stack file, or --label)`
+}
+
+/**
+ * The labels that restrict a service's ports. Those of its containers count too, so that one Compose file works with
+ * `docker compose`, which leaves out the labels of the service.
+ */
+export function portLabelsOf(spec: Pick<ServiceSpec, 'annotations' | 'task'> | undefined): Labels {
+  return portSourceLabels({ ...spec?.task?.container?.labels, ...spec?.annotations?.labels })
+}

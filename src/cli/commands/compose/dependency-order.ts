@@ -1,0 +1,92 @@
+/** Stops, removes and restarts services in the order of their `depends_on`. */
+import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import { firstToStop } from '../../../api/swarm/labels/depends-on.ts'
+import { poll } from '../../../base/async/poll.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print, printError } from '../../cli-context.ts'
+import { getService } from '../../service/service-api.ts'
+import { stackFilter } from '../../stack/stack-services.ts'
+import { watchStack } from '../../stack/watch-stack.ts'
+import type { FolderStack } from './folder-stack.ts'
+
+const POLL_MS = 200
+const SILENT_WAIT_MS = 15_000
+
+/** Updates a service's spec. Reads it again first, because updating a service also changes its dependents. */
+export async function changeSpec(
+  { context }: FolderStack,
+  { ID = '' }: Service,
+  change: (spec: ServiceSpec) => ServiceSpec,
+): Promise<void> {
+  const { Spec, Version } = await getService(context, ID)
+  await context.api().post(`/services/${ID}/update`, change(Spec ?? {}), { version: Version?.Index })
+}
+
+/** Applies `change` to each service once its dependencies are running, and waits for the last one. */
+export async function startInOrder(
+  folder: FolderStack,
+  services: readonly Service[],
+  change: (spec: ServiceSpec) => ServiceSpec,
+  options: { readonly quiet: boolean },
+): Promise<void> {
+  for (const step of startSteps(folder.services)) {
+    const due = step.filter(service => services.includes(service))
+    for (const service of due) await changeSpec(folder, service, change)
+    const deployment = { services: due.map(({ Spec }) => Spec?.Name ?? ''), before: folder.services, isPartial: true }
+    if (due.length > 0) await watchStack(folder.context, folder.stack, deployment, options)
+  }
+}
+
+function startSteps(services: readonly Service[]): readonly (readonly Service[])[] {
+  const last = withoutDependents(services)
+  return last.length === 0 ? [] : [...startSteps(services.filter(service => !last.includes(service))), last]
+}
+
+function withoutDependents(services: readonly Service[]): readonly Service[] {
+  return firstToStop(services, ({ Spec }) => ({ name: Spec?.Name ?? '', labels: Spec?.Labels ?? {} }))
+}
+
+export async function removeInOrder(folder: FolderStack, services: readonly Service[]): Promise<void> {
+  await stopInOrder(folder, services, async ({ ID, Spec }) => {
+    print(folder.context, `Removing service ${Spec?.Name}`)
+    await folder.context.api().delete(`/services/${ID}`).catch(ignoring('not-found'))
+  })
+}
+
+/** Calls `end` for each service once its dependents have no tasks left, and waits for the last one to stop. */
+export async function stopInOrder(
+  { context, stack }: FolderStack,
+  services: readonly Service[],
+  end: (service: Service) => Promise<void>,
+): Promise<void> {
+  const api = context.api()
+  const ended = new Set<Service>()
+  let left = services
+  const advance = async (): Promise<boolean> => {
+    for (const service of withoutDependents(left)) {
+      if (ended.has(service)) continue
+      await end(service)
+      ended.add(service)
+    }
+    const [tasks, nodes = []] = await Promise.all([
+      api.get('/tasks', { filters: stackFilter(stack) }),
+      // A deployer may not list nodes.
+      api.get('/nodes').catch(ignoring('permission-denied')),
+    ])
+    const down = new Set(nodes.filter(({ Status }) => Status?.State === 'down').map(({ ID }) => ID))
+    const stopping = new Set(tasks.filter(({ NodeID }) => !down.has(NodeID)).map(({ ServiceID }) => ServiceID))
+    left = left.filter(service => !ended.has(service) || stopping.has(service.ID))
+    return left.length === 0
+  }
+  const pace = { clock: context.clock, signal: context.signal, intervalMs: POLL_MS }
+  if (await poll(advance, { ...pace, timeoutMs: SILENT_WAIT_MS })) return
+  const names = left.filter(service => ended.has(service)).map(({ Spec }) => Spec?.Name)
+  if (names.length > 0) printError(context, `Waiting for ${names.join(', ')} to stop, for up to stop_grace_period`)
+  await poll(advance, pace)
+}
+
+function ignoring(kind: ShoalError['kind']): (error: unknown) => undefined {
+  return error => {
+    if (!(error instanceof ShoalError) || error.kind !== kind) throw error
+  }
+}

@@ -1,0 +1,50 @@
+import { printable } from '../../../base/text/printable.ts'
+import { KnownMachines, type KnownMachine } from '../../../machine/known-machines.ts'
+import type { MachineDeps } from '../../../machine/machine-deps.ts'
+import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { texts } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+
+const NAME_COLUMNS = 12
+const STEP_COLUMNS = 8
+
+export const RUN_AGAIN = 'Run the same command again: it continues where it stopped.'
+
+export const PACKAGE_FLAG = texts(
+  'The .deb or .rpm to install, one for each kind of host (default: in this directory, installed, downloaded or built)',
+  { value: 'file' },
+)
+
+export function machineParts({ environment, clock, signal, stdout }: CliContext): MachineDeps {
+  return {
+    environment,
+    clock,
+    signal,
+    report: (machine, step, text) =>
+      stdout.write(`${machine.padEnd(NAME_COLUMNS)} ${step.padEnd(STEP_COLUMNS)} ${printable(text)}\n`),
+  }
+}
+
+/** The machine of that name; without a name, the only one. */
+export function namedMachine({ environment }: CliContext, name: string | undefined): KnownMachine {
+  const known = new KnownMachines(environment)
+  if (name !== undefined) return known.get(name)
+  const [only, ...others] = known.list()
+  if (only === undefined || others.length > 0) throw badUsage('name a machine: "shoal machine ls" lists them')
+  return only
+}
+
+/** A cluster's name stands for all its machines. */
+export function namedMachines({ environment }: CliContext, names: readonly string[]): readonly KnownMachine[] {
+  const known = new KnownMachines(environment)
+  const all = names.flatMap(name => (known.membersOf(name).length > 0 ? known.membersOf(name) : [known.get(name)]))
+  return [...new Map(all.map(machine => [machine.Name, machine])).values()]
+}
+
+/** Without names: the only cluster, or else the only machine. */
+export function namedOrAllMachines(context: CliContext, names: readonly string[]): readonly KnownMachine[] {
+  if (names.length > 0) return namedMachines(context, names)
+  const known = new KnownMachines(context.environment)
+  return known.clusters().length > 0 ? namedMachines(context, [onlyCluster(known)]) : [namedMachine(context, undefined)]
+}

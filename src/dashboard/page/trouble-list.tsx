@@ -1,0 +1,181 @@
+import type { ComponentChildren, VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { isUpdating } from '../model/health.ts'
+import { slotKey } from '../model/overview.ts'
+import type { Problem } from '../model/troubles.ts'
+import { counted, duration, sentence } from '../model/format.ts'
+import { linkTo, useDashboard, useHasRole } from './dashboard.ts'
+import { RemoveNode } from './node-actions.tsx'
+import { Mark, type Children } from './components.tsx'
+import { Edit, UpdateActions } from './service-actions.tsx'
+
+/** Lines shown before the list is expanded. More would push the node map off the first screen. */
+const LINES_MAX = 6
+
+/** A card with one line per trouble. */
+export function ProblemList({ lines }: { readonly lines: readonly VNode[] }): VNode | null {
+  const [isExpanded, setExpanded] = useState(false)
+  if (lines.length === 0) return null
+  return (
+    <section class="problems" aria-label="Problems">
+      {isExpanded ? lines : lines.slice(0, LINES_MAX)}
+      {lines.length > LINES_MAX && (
+        <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? 'Show fewer' : `Show ${counted(lines.length - LINES_MAX, 'more problem')}`}
+        </button>
+      )}
+    </section>
+  )
+}
+
+interface LineProps extends Children {
+  readonly title: string
+  readonly isSevere: boolean
+  readonly figure?: string
+  readonly reason?: string
+  /** At the end of the line, such as its age. */
+  readonly note?: ComponentChildren
+  readonly isOpen?: boolean | undefined
+}
+
+/** One line that opens to its children. */
+export function ProblemLine({ title, isSevere, figure, reason, note, isOpen, children }: LineProps): VNode {
+  return (
+    <details class={isSevere ? 'problem severe' : 'problem'} open={isOpen}>
+      <summary>
+        <Mark phase={isSevere ? 'failed' : 'pending'} />
+        <span class="title">
+          <b>{title}</b> {figure && <span class={isSevere ? 'tag failure' : 'tag warning'}>{figure}</span>}
+        </span>
+        <span class="reason">{reason}</span>
+        <small>{note}</small>
+      </summary>
+      <div class="explanation">{children}</div>
+    </details>
+  )
+}
+
+/** A sentence whose commands stand between backticks or quotation marks. */
+export function Prose({ text }: { readonly text: string }): VNode {
+  // A capital letter would change a command, or a user's name.
+  const parts = (/^(shoal|docker) /.test(text) ? text : sentence(text)).split(
+    /[`"]((?:shoal|docker|journalctl) [^`"]+)[`"]/,
+  )
+  return <p>{parts.map((part, at) => (at % 2 === 0 ? part : <code>{part}</code>))}</p>
+}
+
+export function CauseAndRemedy({ cause, remedy }: Readonly<Record<'cause' | 'remedy', string>>): VNode {
+  return (
+    <dl>
+      {Object.entries({ Cause: cause, Remedy: remedy })
+        .filter(([, text]) => text !== '')
+        .map(([name, text]) => (
+          <div>
+            <dt>{name}</dt>
+            <dd>
+              <Prose text={text} />
+            </dd>
+          </div>
+        ))}
+    </dl>
+  )
+}
+
+interface DetailsProps extends Children {
+  readonly problem: Problem
+  /** Set on the page of the trouble's subject: the entry starts expanded, and omits actions that the page has. */
+  readonly isOnOwnPage?: boolean
+  readonly tag?: ComponentChildren
+}
+
+/** One entry in the list of troubles. Its children are additional actions. */
+export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsProps): VNode {
+  const { nowMs, problems } = useDashboard()
+  const { title, isSevere, figure, reason, troubles, summary } = problem
+  // The managers list a lost node in place of the services that wait for it.
+  const ofNode = problems.find(
+    other => other.class === 'node-down' && other.troubles[0]?.Subject.ID === summary?.health.lostNodeId,
+  )
+  const explained = troubles.length > 0 ? troubles : (ofNode?.troubles ?? [])
+  const dated = explained.find(({ IsEvent }) => !IsEvent) ?? (figure === '' ? explained[0] : undefined)
+  const age = dated && `${duration(nowMs - Date.parse(dated.Since))}${dated.IsEvent ? ' ago' : ''}`
+  const note = (
+    <>
+      {tag} {age}
+    </>
+  )
+  return (
+    <ProblemLine {...{ title, isSevere, figure, reason, note }} isOpen={isOnOwnPage}>
+      {explained.map(({ Title, Cause, Remedy }) => (
+        <>
+          {!Title.startsWith(title) && <h3>{Title}</h3>}
+          <CauseAndRemedy cause={Cause} remedy={Remedy} />
+        </>
+      ))}
+      {explained.length === 0 && (
+        <CauseAndRemedy
+          cause={reason}
+          remedy={`See its tasks with "shoal service ps --no-trunc ${summary?.service.name}"`}
+        />
+      )}
+      {!isOnOwnPage && (
+        <div class="actions">
+          <Actions problem={problem} />
+          {children}
+        </div>
+      )}
+    </ProblemLine>
+  )
+}
+
+/** The troubles of one service, node or volume, for its own page. */
+export function OwnProblems({ id }: { readonly id: string }): VNode {
+  const own = useDashboard().problems.filter(({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id)
+  return (
+    <ProblemList
+      lines={own.map(problem => (
+        <ProblemDetails key={problem.key} problem={problem} isOnOwnPage />
+      ))}
+    />
+  )
+}
+
+function subjectLink({ Type, ID, Name }: TroubleJson['Subject'], isAdmin: boolean): string | undefined {
+  if (Type === 'node') return linkTo('node', ID || Name)
+  if (Type === 'service') return linkTo('service', Name)
+  if (Type === 'channel') return linkTo('alerts')
+  if (Type === 'stack') return linkTo('stack', Name)
+  if (!isAdmin) return undefined
+  if (Type === 'volume') return linkTo('volume', ID || Name)
+  return Type === 'host' ? linkTo('routes') : undefined
+}
+
+function Actions({ problem: { troubles, summary } }: { readonly problem: Problem }): VNode {
+  const { state, overview } = useDashboard()
+  const isAdmin = useHasRole('admin')
+  const service = summary?.service
+  const subject = service ? { Type: 'service', ID: service.id, Name: service.name } : troubles[0]?.Subject
+  const link = subject && subjectLink(subject, isAdmin)
+  const node = state.nodes.get(subject?.ID ?? '')
+  const task = state.tasks.get(troubles[0]?.TaskID ?? '')
+  const owner = state.services.get(task?.serviceId ?? '')
+  const slot = summary?.health.slot ?? (task && owner && overview.slots.get(slotKey(owner, task)))
+  return (
+    <>
+      {link !== undefined && (
+        <a class="button" href={link}>
+          Open {subject?.Name}
+        </a>
+      )}
+      {slot && (
+        <a class="button" href={linkTo('task', slot.key)}>
+          {slot.task.phase === 'pending' ? 'Compare nodes' : 'Last lines'}
+        </a>
+      )}
+      {slot?.failures[0]?.isOutOfMemory && <Edit service={slot.service}>Raise the limit…</Edit>}
+      {service && isUpdating(service) && <UpdateActions service={service} />}
+      {node && <RemoveNode node={node} />}
+    </>
+  )
+}
