@@ -26,7 +26,7 @@ import { ScheduleReconciler } from './schedule/schedule-reconciler.ts'
 import { Rebalancer } from './scheduler/rebalancer.ts'
 import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
-import type { ProblemMonitor } from './troubles/trouble-monitor.ts'
+import type { TroubleMonitor } from './troubles/trouble-monitor.ts'
 
 /** Dependencies of the leader's loops and services. */
 export interface LeaderComponents extends FeatureParts {
@@ -40,7 +40,7 @@ export interface LeaderComponents extends FeatureParts {
   /** Absent: cluster volumes are not created or published. */
   readonly csi?: CsiAccess
   /** For this leadership. Absent: nobody looks for troubles. */
-  readonly problemMonitor?: ProblemMonitor
+  readonly troubleMonitor?: TroubleMonitor
   readonly features: readonly ManagerFeature[]
 }
 
@@ -59,7 +59,7 @@ export class LeaderWork implements AsyncDisposable {
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, joinToken, csi, features } = components
     this.#ofFeatures = new Map(features.map(feature => [feature, feature.lead?.(components)]))
-    components.problemMonitor?.useInventories(() => this.inventories)
+    components.troubleMonitor?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
     this.inventories = works.find(work => work?.inventories)?.inventories ?? NO_INVENTORIES
     const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
@@ -77,7 +77,7 @@ export class LeaderWork implements AsyncDisposable {
     this.taskAccessBroker = new TaskAccessBroker({ store, clock, managers: components.managers })
     this.#services = [
       this.logBroker,
-      ...(components.problemMonitor === undefined ? [] : [components.problemMonitor]),
+      ...(components.troubleMonitor === undefined ? [] : [components.troubleMonitor]),
       ...works.flatMap(work => work?.services ?? []),
       ...reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger })),
       new Scheduler({ store, clock, logger, inventories: this.inventories }),
@@ -124,7 +124,7 @@ function coreReconcilers({ random, store }: LeaderComponents): readonly Reconcil
 }
 
 function createDispatcher(
-  { store, clock, random, logger, nodeId, localAddress, managers, askSecretPlugin, problemMonitor }: LeaderComponents,
+  { store, clock, random, logger, nodeId, localAddress, managers, askSecretPlugin, troubleMonitor }: LeaderComponents,
   parts: { readonly rootRotation: RootRotation; readonly autoscaler: Autoscaler; readonly load: LoadCache },
 ): Dispatcher {
   const { rootRotation, autoscaler, load } = parts
@@ -140,7 +140,7 @@ function createDispatcher(
     ...(askSecretPlugin !== undefined && { askSecretPlugin }),
     issuerFor: id => rootRotation.issuerFor(id),
     load,
-    reports: problemMonitor?.reports,
+    reports: troubleMonitor?.reports,
     usages: {
       wanted: id => autoscaler.measuredTasks(id),
       record: usages => autoscaler.usages.record(usages, clock.monotonicMs()),

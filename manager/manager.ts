@@ -47,7 +47,7 @@ import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
 import { StackService } from './stack/stack-service.ts'
 import { ReplicatedStore } from './store/replicated-store.ts'
-import { ProblemCache } from './troubles/trouble-cache.ts'
+import { TroubleCache } from './troubles/trouble-cache.ts'
 import { watchUnlockKey } from './watch-unlock-key.ts'
 
 /** Interval between checks for a changed list of managers. */
@@ -143,7 +143,7 @@ export class Manager implements AsyncDisposable {
   readonly #relays: TaskAccessRelay
   readonly #featureParts: ManagerParts
   readonly #featureRpcs: readonly Rpc[]
-  readonly #troubles: ProblemCache
+  readonly #troubles: TroubleCache
   readonly #attendants: readonly LeaderService[]
   #work: LeaderWork | undefined
   /** The other managers were made workers after the forced new cluster. Only once, because they may join again. */
@@ -173,7 +173,7 @@ export class Manager implements AsyncDisposable {
     const summon = this.#proxy.wrap(RELAY_RPC.summon, summonHandler(this.#gate))
     const isDown = (nodeId: string): boolean => parts.store.view().get('node', nodeId)?.status?.state === 'down'
     this.#relays = new TaskAccessRelay({ clock, random, summon, isDown })
-    this.#troubles = this.#createProblemCache()
+    this.#troubles = this.#createTroubleCache()
     this.#featureParts = this.#lendParts()
     this.#attendants = features.flatMap(feature => feature.attend?.(this.#featureParts) ?? [])
     this.#featureRpcs = features.flatMap(
@@ -311,10 +311,10 @@ export class Manager implements AsyncDisposable {
     for (const service of this.#attendants) service.start()
   }
 
-  #createProblemCache(): ProblemCache {
+  #createTroubleCache(): TroubleCache {
     const { nodeId, clock, logger, features } = this.#options
     const { store, membership } = this.#parts
-    return new ProblemCache({
+    return new TroubleCache({
       ...{ store, nodeId, clock, logger, features },
       managers: () =>
         membership
@@ -483,7 +483,7 @@ export class Manager implements AsyncDisposable {
       const work = new LeaderWork({
         ...this.#featureParts,
         features,
-        problemMonitor: this.#troubles.createMonitor(),
+        troubleMonitor: this.#troubles.createMonitor(),
         nodeId,
         localAddress: hostOf(advertiseAddress),
         membership: { isMember: id => this.#isMember(id), remove: id => membership.remove(id) },

@@ -12,7 +12,7 @@ import type { ObjectStore } from '../store/object-store.ts'
 import type { Reconciler } from '../store/reconciler.ts'
 import type { ResourceKind } from '../store/resource-kind.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
-import type { ProblemHooks } from '../troubles/finding.ts'
+import type { TroubleHooks } from '../troubles/finding.ts'
 import type { Rpc } from './rpc.ts'
 
 /** The dependencies that a manager provides to its features. */
@@ -52,7 +52,7 @@ export interface FeatureWork {
 }
 
 /** All that a manager knows of a feature. src/features/manager.ts lists them. */
-export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends AdmissionHooks, ProblemHooks {
+export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends AdmissionHooks, TroubleHooks {
   /** The name of the feature's folder. */
   readonly name: string
   /** The resource types that the feature owns in the store. */

@@ -71,7 +71,7 @@ test('a node that disconnects while it is asked makes the log stream incomplete'
 })
 
 for (const leavesFirst of [true, false])
-  test(`a node that registers again is asked again, ${leavesFirst ? 'after' : 'before'} its old call ends`, async () => {
+  test(`a returning node is asked again, ${leavesFirst ? 'after' : 'before'} its old call ends`, async () => {
     await using world = await setUp([['t1', 'n1', 'running']])
     await world.store.update(tx => tx.create('node', make('Node', { id: 'n1', status: { state: 'ready' } })))
     const leave = new AbortController()

@@ -81,7 +81,7 @@ export class LogSubscription {
     this.#waiting.delete(nodeId)
   }
 
-  /** Notes that a node publishes. @returns false if the request was withdrawn, so that it will send these lines again */
+  /** Notes that a node publishes. @returns false if the request was withdrawn, and these lines will come again */
   accept(nodeId: string): boolean {
     if (this.expected.has(nodeId)) return false
     this.#publishers.add(nodeId)

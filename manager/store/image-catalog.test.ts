@@ -13,7 +13,7 @@ import {
   resolveImage,
   SUPERSEDED_MAX,
 } from './image-catalog.ts'
-import { listImages } from '../../src/features/cluster-images/manager/feature.ts'
+import { listImages } from '../../src/features/pushed-images/manager/feature.ts'
 import { neededImages } from '../../src/features/disk-cleanup/manager.ts'
 
 const digest = (version: number): string => `sha256:${String(version).repeat(64)}`

@@ -39,7 +39,7 @@ export async function createTestStore(
   return { store, proposer }
 }
 
-/** Replaces an object with one that no valid update leads to, to set the scene of a test. */
+/** Replaces an object with one that no valid update leads to, to set up a test. */
 export function overwrite<K extends ObjectKind>(tx: StoreTx, kind: K, object: ObjectTypes[K]): void {
   tx.remove(kind, object.id)
   tx.create(kind, object)

@@ -43,13 +43,13 @@ export interface DetectionContext {
 }
 
 /** How a feature takes part in the leader's search for troubles. The hooks run in list order. */
-export interface ProblemHooks {
+export interface TroubleHooks {
   /** The feature's own troubles, for `shoal status`, the dashboard and alerts. */
-  findProblems?(context: DetectionContext): readonly Finding[]
+  findTroubles?(context: DetectionContext): readonly Finding[]
   /** A note on which data has no backup. It is not a trouble, so it raises no alert. */
   protectionNote?(view: StoreView): string | undefined
   /** Rewrites or drops the findings of the core and of all features. */
-  adjustProblems?(context: DetectionContext, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
+  adjustTroubles?(context: DetectionContext, findings: readonly Finding[], routes: ServiceRoutes): readonly Finding[]
 }
 
 /** Repeats an open trouble as a finding, for detectors that cannot evaluate it right now. Empty if it is not open. */

@@ -5,13 +5,13 @@ import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { createTestStore } from '../store/test-store.ts'
-import { ProblemCache } from './trouble-cache.ts'
+import { TroubleCache } from './trouble-cache.ts'
 
 test('without a leader, the copied list lacks the troubles of services that were removed since', async () => {
   const [clock, copying] = [new FakeClock(0), new AbortController()]
   const { store } = await createTestStore({ objects: [{ service: { id: 'kept' } }] })
   const troubles = ['kept', 'removed'].map(id => ({ id, subject: { type: 'service' as const, id } }))
-  const cache = new ProblemCache({
+  const cache = new TroubleCache({
     features: managerFeatures(),
     ...{ store, clock, logger: new MemoryLogger(), nodeId: 'a', managers: () => [] },
     leaderless: () => ({ ms: 60_000, reason: 'Two managers are missing.' }),

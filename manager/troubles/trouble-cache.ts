@@ -7,9 +7,9 @@ import type { Logger } from '../../src/base/logger.ts'
 import { MANAGER_WRITE, unaryRpc, type Rpc } from '../feature/rpc.ts'
 import type { TroubleSource } from '../feature/feature.ts'
 import type { ObjectStore } from '../store/object-store.ts'
-import { MINUTE_MS, SECOND_MS, type ProblemHooks } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, type TroubleHooks } from './finding.ts'
 import type { ManagerReachability } from './node-findings.ts'
-import { ProblemMonitor } from './trouble-monitor.ts'
+import { TroubleMonitor } from './trouble-monitor.ts'
 
 const COPY_INTERVAL_MS = 10 * SECOND_MS
 /** Time without a leader after which the quorum is reported as lost. A normal election takes less. */
@@ -18,12 +18,12 @@ const LEADERLESS_MS = 4 * SECOND_MS
 const OUTAGE_MS = 30 * SECOND_MS
 const EMPTY: TroubleList = { troubles: [], omitted: 0, isSettled: false }
 
-export interface ProblemCacheDeps {
+export interface TroubleCacheDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
   readonly nodeId: string
-  readonly features: readonly ProblemHooks[]
+  readonly features: readonly TroubleHooks[]
   /** The voting members of Raft. */
   readonly managers: () => readonly ManagerReachability[]
   /** The time without a leader, and why there is none; undefined while there is one. */
@@ -37,13 +37,13 @@ export interface ProblemCacheDeps {
  * continue it and a manager without a leader can show it. Keeping it in Raft would need a quorum and free disk space,
  * and would prevent a downgrade to 0.1.0.
  */
-export class ProblemCache implements TroubleSource {
-  readonly #deps: ProblemCacheDeps
+export class TroubleCache implements TroubleSource {
+  readonly #deps: TroubleCacheDeps
   #response: ListTroublesResponse = {}
-  #monitor: ProblemMonitor | undefined
+  #monitor: TroubleMonitor | undefined
   #quorumSinceMs: number
 
-  constructor(deps: ProblemCacheDeps) {
+  constructor(deps: TroubleCacheDeps) {
     this.#deps = deps
     this.#quorumSinceMs = deps.clock.nowMs()
   }
@@ -116,10 +116,10 @@ export class ProblemCache implements TroubleSource {
   }
 
   /** Creates the monitor that fills this cache while this manager is the leader. */
-  createMonitor(): ProblemMonitor {
+  createMonitor(): TroubleMonitor {
     const inherited = this.list().troubles
     this.#response = { ...this.#response, list: { ...this.list(), isSettled: false } }
-    this.#monitor = new ProblemMonitor({ ...this.#deps, inherited, onList: answer => (this.#response = answer) })
+    this.#monitor = new TroubleMonitor({ ...this.#deps, inherited, onList: answer => (this.#response = answer) })
     return this.#monitor
   }
 

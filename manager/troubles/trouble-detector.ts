@@ -10,7 +10,7 @@ import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
 import { CrashHistory, endedMs, isCrash, newest } from './crash-history.ts'
 import { dataFindings } from './data-findings.ts'
-import type { Finding, DetectionContext, ProblemHooks } from './finding.ts'
+import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
 import { nodeFindings, type ManagerReachability } from './node-findings.ts'
 import type { NodeReportCache } from './node-report-cache.ts'
 import { replicaFindings } from './replica-findings.ts'
@@ -23,14 +23,14 @@ import { updateFindings } from './update-findings.ts'
 import { volumeFindings } from './volume-findings.ts'
 
 /** Runs all trouble detectors. Follows the store's commits, and rereads only the tasks of changed services. */
-export class ProblemDetector {
+export class TroubleDetector {
   readonly #crashes = new CrashHistory()
   readonly #summaries = new Map<string, ServiceTaskSummary>()
   readonly #routes = new ServiceRoutes()
   readonly #certificates = new CertificateFinder(this.#routes)
-  readonly #features: readonly ProblemHooks[]
+  readonly #features: readonly TroubleHooks[]
 
-  constructor(features: readonly ProblemHooks[]) {
+  constructor(features: readonly TroubleHooks[]) {
     this.#features = features
   }
 
@@ -79,9 +79,9 @@ export class ProblemDetector {
       ...responseFindings(context, responses, this.#routes),
       ...this.#certificates.find(context),
       ...volumeFindings(context),
-      ...this.#features.flatMap(feature => feature.findProblems?.(context) ?? []),
+      ...this.#features.flatMap(feature => feature.findTroubles?.(context) ?? []),
     ]
-    return this.#features.reduce((all, feature) => feature.adjustProblems?.(context, all, this.#routes) ?? all, found)
+    return this.#features.reduce((all, feature) => feature.adjustTroubles?.(context, all, this.#routes) ?? all, found)
   }
 
   count(view: StoreView, managers: readonly ManagerReachability[], leaderId: string): ClusterCounts {

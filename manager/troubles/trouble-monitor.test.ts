@@ -14,7 +14,7 @@ import { createTestStore } from '../store/test-store.ts'
 import { NO_INVENTORIES, type SetAside } from '../store/volume-inventories.ts'
 import { HOUR_MS, MINUTE_MS } from './finding.ts'
 import type { ManagerReachability } from './node-findings.ts'
-import { TROUBLES_MAX, ProblemMonitor } from './trouble-monitor.ts'
+import { TROUBLES_MAX, TroubleMonitor } from './trouble-monitor.ts'
 
 const START_MS = 1_700_000_000_000
 const DAY_MS = 24 * HOUR_MS
@@ -57,7 +57,7 @@ async function watching(
   )
   const { store } = await createTestStore({ objects: [{ cluster }, ...objects, ...tasks], nowMs: () => clock.nowMs() })
   const state = { managers: [] as ManagerReachability[], list: make('TroubleList', {}), looks: 0 }
-  const watch = new ProblemMonitor({
+  const watch = new TroubleMonitor({
     features: managerFeatures(),
     ...{ store, clock, logger, inherited },
     nodeId: 'a',

@@ -6,11 +6,11 @@ import type { LeaderService } from '../feature/feature.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
-import { MINUTE_MS, SECOND_MS, type ProblemHooks } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, type TroubleHooks } from './finding.ts'
 import type { ManagerReachability } from './node-findings.ts'
 import { NodeReportCache } from './node-report-cache.ts'
-import { ProblemDetector } from './trouble-detector.ts'
-import { SETTLE_MS, ProblemTracker } from './trouble-tracker.ts'
+import { TroubleDetector } from './trouble-detector.ts'
+import { SETTLE_MS, TroubleTracker } from './trouble-tracker.ts'
 
 export const TROUBLES_MAX = 200
 const POLL_INTERVAL_MS = 5 * SECOND_MS
@@ -19,12 +19,12 @@ const LIST_AGE_MAX_MS = SECOND_MS
 /** Evaluation interval of a healthy, unchanged cluster, where only a passing deadline can cause a trouble. */
 const IDLE_POLL_INTERVAL_MS = MINUTE_MS
 
-export interface ProblemMonitorDeps {
+export interface TroubleMonitorDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
   readonly nodeId: string
-  readonly features: readonly ProblemHooks[]
+  readonly features: readonly TroubleHooks[]
   readonly managers: () => readonly ManagerReachability[]
   /** The last list of the previous leader. */
   readonly inherited: readonly Trouble[]
@@ -39,24 +39,24 @@ interface Evaluation {
 }
 
 /** Periodically evaluates the cluster's troubles while this manager is the leader. Writes nothing to the store. */
-export class ProblemMonitor implements LeaderService {
+export class TroubleMonitor implements LeaderService {
   readonly reports: NodeReportCache
-  readonly #deps: ProblemMonitorDeps
+  readonly #deps: TroubleMonitorDeps
   readonly #group: TaskGroup
-  readonly #detector: ProblemDetector
-  readonly #tracker: ProblemTracker
+  readonly #detector: TroubleDetector
+  readonly #tracker: TroubleTracker
   readonly #startedMs: number
   readonly #startedWallMs: number
   #inventories = (): VolumeInventories => NO_INVENTORIES
   #view: StoreView | undefined
   #last: Evaluation | undefined
 
-  constructor(deps: ProblemMonitorDeps) {
+  constructor(deps: TroubleMonitorDeps) {
     this.#deps = deps
-    this.#detector = new ProblemDetector(deps.features)
+    this.#detector = new TroubleDetector(deps.features)
     this.#group = new TaskGroup(deps.logger)
     this.reports = new NodeReportCache(deps.clock)
-    this.#tracker = new ProblemTracker(deps.inherited, deps.clock.nowMs())
+    this.#tracker = new TroubleTracker(deps.inherited, deps.clock.nowMs())
     this.#startedMs = deps.clock.monotonicMs()
     this.#startedWallMs = deps.clock.nowMs()
   }
@@ -72,7 +72,7 @@ export class ProblemMonitor implements LeaderService {
       this.#view = commit.view
     }
     this.#group.run('follow the store for troubles', signal => followStore(this.#deps, onCommit, signal))
-    this.#group.run('detect problems', async signal => {
+    this.#group.run('detect troubles', async signal => {
       for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
     })
   }
@@ -88,7 +88,7 @@ export class ProblemMonitor implements LeaderService {
     try {
       this.#evaluate(view, managers)
     } catch (err) {
-      this.#deps.logger.error('problem detection failed', { err })
+      this.#deps.logger.error('trouble detection failed', { err })
     }
   }
 

@@ -27,7 +27,7 @@ interface Entry {
  * Debounces findings into a stable list with one trouble per root cause. A trouble is listed from the end of its grace
  * period until its hold time has passed.
  */
-export class ProblemTracker {
+export class TroubleTracker {
   #entries = new Map<string, Entry>()
   #found: ReadonlyMap<string, Finding> = new Map()
 

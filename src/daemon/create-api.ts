@@ -88,7 +88,7 @@ export function createApi(host: Host, member: Member, deps: ApiDeps): HttpServer
       system: deps.system,
       ...engineBackends(host),
       ...clusterBackends(host, member, { control: withLocalLogs(control, engine.containers), taskAccess }),
-      describeClusterImage: describeImage,
+      describePushedImage: describeImage,
       stackFiles: createStackFilesBackend(
         control,
         async (image, signal) =>

@@ -1,5 +1,5 @@
 import type { AgentHooks, ImageSources, TransferDeps } from '../daemon/node-feature.ts'
-import { PushedImagePuller } from './cluster-images/node/pushed-image-puller.ts'
+import { PushedImagePuller } from './pushed-images/node/pushed-image-puller.ts'
 import { createAgentIngress } from './ingress/node/agent-ingress.ts'
 import { ImageCopies } from './layer-sharing/node/image-copies.ts'
 import { LayerSharing } from './layer-sharing/node/layer-sharing.ts'

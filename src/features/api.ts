@@ -5,11 +5,11 @@ import { clusterBackupsApi } from './cluster-backups/api.ts'
 import { imageUpdatesApi } from './image-updates/api.ts'
 import { ingressApi } from './ingress/api/feature.ts'
 import { previewsApi } from './previews/api.ts'
-import { gitSyncApi } from './git-sync/api/feature.ts'
-import { logRetentionApi } from './log-retention/api/feature.ts'
+import { followApi } from './follow/api/feature.ts'
+import { keptLogsApi } from './kept-logs/api/feature.ts'
 import { oneOffTasksApi } from './one-off-tasks/api.ts'
 import { portForwardApi } from './port-forward/api.ts'
-import { clusterImagesApi } from './cluster-images/api/feature.ts'
+import { pushedImagesApi } from './pushed-images/api/feature.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
 import { removedServicesApi } from './removed-services/api.ts'
 import { volumesApi } from './volumes/api/feature.ts'
@@ -19,16 +19,16 @@ import { warningOfDowngrade } from '../daemon/warn-of-downgrade.ts'
 export const API_FEATURES: readonly DaemonFeature[] = [
   warningOfDowngrade(accessApi),
   warningOfDowngrade(alertsApi),
-  warningOfDowngrade(gitSyncApi),
+  warningOfDowngrade(followApi),
   warningOfDowngrade(previewsApi),
   warningOfDowngrade(clusterBackupsApi),
   ingressApi,
   imageUpdatesApi,
-  logRetentionApi,
+  keptLogsApi,
   oneOffTasksApi,
   portForwardApi,
   removedServicesApi,
-  clusterImagesApi,
+  pushedImagesApi,
   troubles,
   volumesApi,
 ]

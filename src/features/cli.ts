@@ -2,10 +2,10 @@ import type { Entry } from '../cli/command/command.ts'
 import { ACCESS_ENTRIES } from './access/cli/entries.ts'
 import { ALERT_ENTRIES } from './alerts/cli/entries.ts'
 import { BACKUP_ENTRIES } from './cluster-backups/cli/entries.ts'
-import { GIT_SYNC_ENTRIES } from './git-sync/cli/entries.ts'
+import { FOLLOW_ENTRIES } from './follow/cli/entries.ts'
 import { IMAGE_UPDATE_ENTRIES } from './image-updates/cli/entries.ts'
 import { INGRESS_ENTRIES } from './ingress/cli/entries.ts'
-import { LOG_RETENTION_ENTRIES } from './log-retention/cli/entries.ts'
+import { KEPT_LOGS_ENTRIES } from './kept-logs/cli/entries.ts'
 import { ONE_OFF_TASK_ENTRIES } from './one-off-tasks/cli/entries.ts'
 import { PORT_FORWARD_ENTRIES } from './port-forward/cli/entries.ts'
 import { VOLUME_DATA_ENTRIES } from './volumes/cli/entries.ts'
@@ -15,10 +15,10 @@ export const FEATURE_COMMAND_ENTRIES: readonly Entry[] = [
   ...ACCESS_ENTRIES,
   ...ALERT_ENTRIES,
   ...BACKUP_ENTRIES,
-  ...GIT_SYNC_ENTRIES,
+  ...FOLLOW_ENTRIES,
   ...IMAGE_UPDATE_ENTRIES,
   ...INGRESS_ENTRIES,
-  ...LOG_RETENTION_ENTRIES,
+  ...KEPT_LOGS_ENTRIES,
   ...ONE_OFF_TASK_ENTRIES,
   ...PORT_FORWARD_ENTRIES,
   ...VOLUME_DATA_ENTRIES,

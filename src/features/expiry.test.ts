@@ -15,7 +15,7 @@ import { TOKEN } from './access/manager/records.ts'
 import { expiredLogins } from './layer-sharing/manager/expiring-logins.ts'
 
 const DAY_MS = 24 * HOUR_MS
-const sceneOf = (view: StoreView, nowMs: number): DetectionContext => ({ view, nowMs, open: new Map() })
+const contextOf = (view: StoreView, nowMs: number): DetectionContext => ({ view, nowMs, open: new Map() })
 const runningOn = (nodeId: string): Draft<StoreObject> => ({
   task: {
     id: nodeId,
@@ -44,7 +44,7 @@ test('a long-lived token is reported in its last week, and after a restore', asy
       )
   })
   const titles = (day: number) =>
-    ACCESS.findProblems?.(sceneOf(store.view(), createdAtMs + day * DAY_MS))
+    ACCESS.findTroubles?.(contextOf(store.view(), createdAtMs + day * DAY_MS))
       .map(({ title }) => title)
       .join()
   assert.deepEqual([0.1, 6, 82, 84, 90.1, 91].map(titles), [
@@ -64,7 +64,7 @@ test('an expired registry login is reported while only one node has the image', 
     const { store } = await createTestStore({
       objects: [{ node: { id: 'a' } }, { node: { id: 'b' } }, { service }, ...nodes.map(runningOn)],
     })
-    return expiredLogins(sceneOf(store.view(), nowMs)).length
+    return expiredLogins(contextOf(store.view(), nowMs)).length
   }
   for (const password of [encode({ expiration: 100 }), `h.${encode({ exp: 100 })}.s`])
     assert.deepEqual(
@@ -87,7 +87,7 @@ test('a run is reported after a day, or after an hour if it blocks the next', as
     })
     const view = (await createTestStore({ objects: [{ service }, runningOn('a')] })).store.view()
     return taskFindings(
-      sceneOf(view, hours * HOUR_MS),
+      contextOf(view, hours * HOUR_MS),
       summarizeServiceTasks(service, view.list('task'), []),
       undefined,
     )

@@ -6,15 +6,15 @@ import { lazySender } from './alerts/channels/lazy-sender.ts'
 import { alerts } from './alerts/manager/feature.ts'
 import type { SendAlert } from './alerts/manager/delivery.ts'
 import { clusterBackups } from './cluster-backups/manager/feature.ts'
-import type { ReadBlob } from './cluster-images/manager/blob-server.ts'
+import type { ReadBlob } from './pushed-images/manager/blob-server.ts'
 import { DISK_CLEANUP } from './disk-cleanup/manager.ts'
 import type { ManagerFeature } from '../../manager/feature/feature.ts'
-import { GIT_SYNC } from './git-sync/manager/feature.ts'
+import { FOLLOWED_STACKS } from './follow/manager/feature.ts'
 import { ingress } from './ingress/manager/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/manager/feature.ts'
 import { ONE_OFF_TASKS } from './one-off-tasks/manager/feature.ts'
 import { PREVIEWS } from './previews/manager/feature.ts'
-import { clusterImages } from './cluster-images/manager/feature.ts'
+import { pushedImages } from './pushed-images/manager/feature.ts'
 import { LAYER_SHARING } from './layer-sharing/manager/feature.ts'
 import { UPDATES } from '../../manager/updates/feature.ts'
 import { REMOVED_SERVICES } from './removed-services/manager.ts'
@@ -36,13 +36,13 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
     alerts(io.network === undefined ? io.sendAlert : lazySender(io.network, io.network.clock)),
     clusterBackups(),
     DISK_CLEANUP,
-    GIT_SYNC,
+    FOLLOWED_STACKS,
     ingress(io.certificateAuthority),
     IMAGE_UPDATES,
     ONE_OFF_TASKS,
     PREVIEWS,
     REMOVED_SERVICES,
-    clusterImages(io.readBlob),
+    pushedImages(io.readBlob),
     LAYER_SHARING,
     UPDATES,
     VOLUMES,

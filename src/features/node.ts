@@ -4,17 +4,17 @@ import type { NodeFeature, NodeHooks } from '../daemon/node-feature.ts'
 import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { ACCESS_NODE } from './access/node/feature.ts'
 import { CLUSTER_BACKUPS_NODE } from './cluster-backups/node/feature.ts'
-import { CLUSTER_IMAGES_NODE } from './cluster-images/node/feature.ts'
-import { HostBuilds } from './cluster-images/node/host-builds.ts'
-import { ImageBlobs } from './cluster-images/node/image-blobs.ts'
+import { PUSHED_IMAGES_NODE } from './pushed-images/node/feature.ts'
+import { HostBuilds } from './pushed-images/node/host-builds.ts'
+import { ImageBlobs } from './pushed-images/node/image-blobs.ts'
 import { DiskPressureManager } from './disk-cleanup/node/disk-pressure-manager.ts'
 import { IMAGE_UPDATES_NODE } from './image-updates/node/feature.ts'
-import { GIT_SYNC_NODE } from './git-sync/node/feature.ts'
+import { FOLLOW_NODE } from './follow/node/feature.ts'
 import { createProxyController } from './ingress/node/agent-ingress.ts'
 import { INGRESS_NODE } from './ingress/node/feature.ts'
 import { ingressPaths, LocalIngressDiagnostics } from './ingress/node/local-ingress.ts'
-import { LOG_RETENTION_NODE } from './log-retention/node/feature.ts'
-import { LocalLogs, type NodeLogs } from './log-retention/node/node-logs.ts'
+import { KEPT_LOGS_NODE } from './kept-logs/node/feature.ts'
+import { LocalLogs, type NodeLogs } from './kept-logs/node/node-logs.ts'
 import { PORT_FORWARD_NODE } from './port-forward/node.ts'
 import { PREVIEWS_NODE } from './previews/node.ts'
 import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
@@ -23,11 +23,11 @@ import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
 export const NODE_FEATURES: readonly NodeFeature[] = [
   ACCESS_NODE,
   CLUSTER_BACKUPS_NODE,
-  CLUSTER_IMAGES_NODE,
-  GIT_SYNC_NODE,
+  PUSHED_IMAGES_NODE,
+  FOLLOW_NODE,
   IMAGE_UPDATES_NODE,
   INGRESS_NODE,
-  LOG_RETENTION_NODE,
+  KEPT_LOGS_NODE,
   PORT_FORWARD_NODE,
   PREVIEWS_NODE,
   VOLUMES_NODE,

@@ -1,7 +1,7 @@
 import type { Views } from '../dashboard/page/dashboard.ts'
 import { AlertsView } from './alerts/page.tsx'
 import { RoutesView } from './ingress/page.tsx'
-import { SearchView } from './log-retention/page.tsx'
+import { SearchView } from './kept-logs/page.tsx'
 import { VolumeView } from './volumes/page/volume.tsx'
 import { VolumesView } from './volumes/page/volumes.tsx'
 

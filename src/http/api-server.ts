@@ -121,7 +121,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...terminalRoutes({ ...backends, clock }),
     ...imageRoutes(images),
     ...buildRoutes(builder),
-    ...distributionRoutes(images, backends.describeClusterImage),
+    ...distributionRoutes(images, backends.describePushedImage),
     ...networkRoutes(networks, control, clock),
     ...(doctor === undefined ? [] : networkDoctorRoutes(doctor)),
     ...(backends.load === undefined ? [] : loadRoutes(backends.load)),

@@ -47,7 +47,7 @@ export interface Backends {
   /** Backup and restore of the swarm; absent: no such endpoints. */
   readonly recovery?: RecoveryBackend
   /** Finds images that the swarm itself holds; absent: it holds none. */
-  readonly describeClusterImage?: DescribeImage
+  readonly describePushedImage?: DescribeImage
   /** CPU and memory of the last hour; absent: none is reported. */
   readonly load?: LoadBackend
   /** Stacks as Compose files; absent: no such endpoints. */

@@ -7,8 +7,8 @@ import type { StoreCommit } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
 import { NO_INVENTORIES } from '../../manager/store/volume-inventories.ts'
 import { NodeReportCache } from '../../manager/troubles/node-report-cache.ts'
-import { ProblemDetector } from '../../manager/troubles/trouble-detector.ts'
-import { ProblemTracker } from '../../manager/troubles/trouble-tracker.ts'
+import { TroubleDetector } from '../../manager/troubles/trouble-detector.ts'
+import { TroubleTracker } from '../../manager/troubles/trouble-tracker.ts'
 
 const [nodes = 1_000, services = 1_000, replicas = 100] = process.argv.slice(2).map(Number)
 const ROUNDS = 21
@@ -29,9 +29,9 @@ const objects: Draft<StoreObject>[] = [
 const view = (await createTestStore({ objects })).store.view()
 const clock = new FakeClock()
 const [finder, reports, tracker] = [
-  new ProblemDetector(managerFeatures()),
+  new TroubleDetector(managerFeatures()),
   new NodeReportCache(clock),
-  new ProblemTracker([], 0),
+  new TroubleTracker([], 0),
 ]
 
 function measure(what: string, changes: StoreCommit['changes']): void {

@@ -126,7 +126,7 @@ export const DAEMON_CONTRACT: readonly RegExp[] = [
   // Calls to managers, other nodes, the internet and restic.
   /^(api\/call-manager|task-access\/(ask-node|deadline|relay-stream))\.ts$/,
   /^(outbound|restic)\//,
-  // Core code that one feature builds on: cluster-images, cluster-backups and disk-cleanup, in this order.
+  // Core code that one feature builds on: pushed-images, cluster-backups and disk-cleanup, in this order.
   /^(api\/build-backend|recovery\/backup-stream|disk-watch)\.ts$/,
   // Core code that the list in api.ts names.
   /^(troubles\/feature|warn-of-downgrade)\.ts$/,
@@ -174,7 +174,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^acme-client$/, ['src/platform/acme']],
   [/^(jose|openid-client)$/, ['src/features/access/node']],
   [/^nodemailer$/, ['src/features/alerts/channels']],
-  [/^age-encryption$/, ['src/compose/sops', 'src/features/git-sync/api']],
+  [/^age-encryption$/, ['src/compose/sops', 'src/features/follow/api']],
   [/^semver\//, ['src/api']],
   [/^croner$/, ['manager/schedule']],
   [/^prom-client$/, ['src/daemon/metrics']],

@@ -35,7 +35,7 @@ const MESSAGES: Readonly<Record<string, readonly string[]>> = {
   'src/api/swarm/stack-scope.ts': ['`the stack ${}'],
   'src/daemon/task-access': ['"swarm-task-access"'],
   'src/dashboard/gate': ['the token has expired, was revoked'],
-  'src/features/cluster-images': [
+  'src/features/pushed-images': [
     'pushed images need ${} on all managers; upgrade',
     'mounted folders need ${} on all managers; upgrade',
   ],

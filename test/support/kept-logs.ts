@@ -4,12 +4,8 @@ import { KEPT_LOG_DEFAULTS, type KeptLogSettings } from '../../agent/engine/log/
 import { KeptLogs } from '../../agent/engine/log/kept/kept-logs.ts'
 import { lineTime } from '../../agent/engine/log/kept/line-time.ts'
 import { movedTo, type TaskLog } from '../../agent/engine/log/kept/task-log.ts'
-import type { Hit } from '../../src/features/log-retention/node/search/block-scanner.ts'
-import {
-  searchLogs,
-  type LogSearch,
-  type SearchDeps,
-} from '../../src/features/log-retention/node/search/search-logs.ts'
+import type { Hit } from '../../src/features/kept-logs/node/search/block-scanner.ts'
+import { searchLogs, type LogSearch, type SearchDeps } from '../../src/features/kept-logs/node/search/search-logs.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
 import type { Compressor } from '../../src/base/compressor.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'

@@ -37,7 +37,8 @@ export async function checkRunnable(
   throw new ShoalError(
     'failed-precondition',
     'no-emulation',
-    `RUN for linux/${architecture} needs emulation, which this host (linux/${hostArchitecture}) does not have: install ` +
+    `RUN for linux/${architecture} needs emulation, which this host (linux/${hostArchitecture}) ` +
+      'does not have: install ' +
       'qemu-user-static, or build that stage with FROM --platform=$BUILDPLATFORM',
   )
 }

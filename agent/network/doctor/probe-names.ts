@@ -38,7 +38,9 @@ export async function nameFaults(
       Code: 'names-wrong',
       Network: table.name,
       Problem: `the container ${container.name} does not find others by name: ${why}`,
-      Remedy: `${RESTART_REMEDY}. If it comes back, a program in the container takes port 53: see nft list ruleset there`,
+      Remedy:
+        `${RESTART_REMEDY}. If it comes back, a program in the container takes port 53: ` +
+        'see nft list ruleset there',
     },
   ]
 }

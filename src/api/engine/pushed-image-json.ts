@@ -38,7 +38,7 @@ export interface PushImageResponse {
 /** The label of nodes that build for the cluster. */
 export const BUILDER_LABEL = 'shoal.builder'
 /** Frontend option that names the image of a build for the cluster. In such a build, FROM can use pushed images. */
-export const CLUSTER_IMAGE_OPTION = 'shoal.image'
+export const PUSHED_IMAGE_OPTION = 'shoal.image'
 /**
  * Prefix of a frontend option. The key continues with a full image name and tag; the value is the name that FROM uses
  * instead.

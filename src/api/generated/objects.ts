@@ -663,7 +663,7 @@ export interface StackRevision {
 export type RevisionCause = 'deployment' | 'manual-rollback' | 'automatic-rollback' | 'outside-change'
 
 /**
- * What git sync has made a revision from, so that another sync can finish it: Compose files, and digests of all inputs.
+ * What a sync has made a revision from, so that another sync can finish it: Compose files, and digests of all inputs.
  */
 export interface SyncInputs {
   readonly files: readonly string[]

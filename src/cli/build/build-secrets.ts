@@ -59,7 +59,8 @@ export function secretsHeader(flags: SecretFlags, environment: Environment): str
   const header = Buffer.from(JSON.stringify(found)).toString('base64')
   if (header.length > SECRETS_HEADER_BYTES_MAX)
     throw tooLarge(
-      `the secrets of a classic build may have ${SECRETS_HEADER_BYTES_MAX} bytes in all, encoded; these have ${header.length}`,
+      `the secrets of a classic build may have ${SECRETS_HEADER_BYTES_MAX} bytes in all, encoded; ` +
+        `these have ${header.length}`,
     )
   return header
 }

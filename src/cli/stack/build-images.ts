@@ -1,10 +1,10 @@
 import { parseReference } from '../../api/engine/image-reference.ts'
 import { hasCode } from '../../base/errors.ts'
-import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import type { StoredImage } from '../../features/pushed-images/cli/stored-image.ts'
 import type { CliContext } from '../cli-context.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import type { StackBuild } from './convert-builds.ts'
-import { callImageApi, hasRegistryHost } from '../../features/cluster-images/cli/stored-image.ts'
+import { callImageApi, hasRegistryHost } from '../../features/pushed-images/cli/stored-image.ts'
 
 /**
  * Runs the builds of `stack deploy --build`. In a multi-node cluster, also pushes the images that have a registry.
@@ -23,8 +23,8 @@ export async function buildImages(
   })
   // Imported lazily, so that a deployment without builds does not load the BuildKit client.
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
-    return (await import('../../features/cluster-images/cli/build-on-host.ts')).buildOnHost(context, builds)
-  const { buildInCluster } = await import('../../features/cluster-images/cli/build-in-cluster.ts')
+    return (await import('../../features/pushed-images/cli/build-on-host.ts')).buildOnHost(context, builds)
+  const { buildInCluster } = await import('../../features/pushed-images/cli/build-in-cluster.ts')
   const push = nodes.length > 1 && (await imagesToPush(context, builds))
   return buildInCluster(context, stack, builds, { push, isTagged: true })
 }

@@ -14,8 +14,8 @@ import type { Project, ProjectOptions } from '../../compose/project/adapt-projec
 import { keptVolumeKey, withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
 import { isHostData, type HostNodes } from '../../compose/project/host-data.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
-import type { ClusterBuildOptions } from '../../features/cluster-images/cli/build-in-cluster.ts'
-import type { StoredImage } from '../../features/cluster-images/cli/stored-image.ts'
+import type { ClusterBuildOptions } from '../../features/pushed-images/cli/build-in-cluster.ts'
+import type { StoredImage } from '../../features/pushed-images/cli/stored-image.ts'
 import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { registryAuth } from '../registry/pull-image.ts'
@@ -112,7 +112,7 @@ export async function buildProject(
   const builds = convertBuilds({ stack, model, isShoal: true })
   if (builds.length === 0) return new Map()
   printWarnings(context, await (await import('./baked-secrets.ts')).bakedSecrets(builds, model))
-  return (await import('../../features/cluster-images/cli/build-in-cluster.ts')).buildInCluster(
+  return (await import('../../features/pushed-images/cli/build-in-cluster.ts')).buildInCluster(
     context,
     stack,
     builds,

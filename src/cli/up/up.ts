@@ -12,7 +12,7 @@ import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Omitted } from '../../compose/load/read-file.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
-import { warnIfFollowed } from '../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../features/follow/cli/follow-api.ts'
 import type { IngressStatus } from '../../features/ingress/model.ts'
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
 import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
@@ -135,7 +135,7 @@ interface ClusterState extends StackState {
   readonly info: SystemInfo
 }
 
-/** Extra inputs of `up` when git sync deploys a checked-out commit. */
+/** Extra inputs of `up` when a followed stack deploys a checked-out commit. */
 export interface Checkout {
   readonly commit: StackCommit
   /** The variables for interpolating the Compose files, used instead of the process environment. */

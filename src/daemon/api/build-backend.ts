@@ -1,6 +1,6 @@
 import { isIPv4, type Socket } from 'node:net'
 import { BuildkitService } from '../../../agent/build/buildkit/control/buildkit-service.ts'
-import type { FindClusterImage } from '../../../agent/build/buildkit/control/cluster-build.ts'
+import type { FindPushedImage } from '../../../agent/build/buildkit/control/cluster-build.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -22,7 +22,7 @@ export function createBuildBackend(
     readonly entitlements?: readonly string[]
     /** The host-gateway addresses from the daemon's configuration. */
     readonly hostGateways?: readonly string[]
-    readonly findClusterImage?: FindClusterImage
+    readonly findPushedImage?: FindPushedImage
   },
 ): { readonly backend: Required<BuildBackend>; readonly server: GrpcServer; readonly service: BuildkitService } {
   const { clock, logger, entitlements = ['network.host'], hostGateways = [] } = options
@@ -32,7 +32,7 @@ export function createBuildBackend(
     engine: buildParts,
     clock,
     entitlements,
-    findClusterImage: options.findClusterImage,
+    findPushedImage: options.findPushedImage,
     architecture: goArch(),
     hostGateway: async () =>
       hostGateways.find(address => isIPv4(address)) ?? hostGateways[0] ?? bridgeAddress(networks),

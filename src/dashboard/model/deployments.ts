@@ -2,7 +2,7 @@ import { dashboardPersonOf } from '../../api/dashboard/access.ts'
 import type { Stack, StackChange } from '../../api/engine/stack-json.ts'
 import type { RolloutOutcome } from '../../api/engine/swarm-json.ts'
 import { nameInStack, revisionCause, STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
-import { shortId } from '../../features/git-sync/model/json.ts'
+import { shortId } from '../../features/follow/model/json.ts'
 import { specChanges, type SpecChange } from './spec-changes.ts'
 
 export type Revision = Stack['Revisions'][number]

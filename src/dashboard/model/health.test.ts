@@ -12,7 +12,7 @@ import {
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { ClusterState } from './cluster-state.ts'
 import { overviewOf, type Overview } from './overview.ts'
-import { outageHeadline, problemsOf } from './troubles.ts'
+import { outageHeadline, groupTroubles } from './troubles.ts'
 
 const NOW_MS = 10_000_000
 const LIVE = TASK_WANTED | TASK_CURRENT
@@ -133,7 +133,7 @@ test('a node that is down keeps the replicas that it had', () => {
   )
 })
 
-test('problems are sorted worst first, and a service has one line for all its troubles', () => {
+test('troubles are sorted worst first, and a service has one line for all its troubles', () => {
   const troubles = [
     trouble('disk-full', 'node', 'tern', { Title: 'Disk full: 94 %' }),
     trouble('node-down', 'node', 'skua'),
@@ -141,15 +141,15 @@ test('problems are sorted worst first, and a service has one line for all its tr
     trouble('tasks-stopped', 'service', 'web'),
   ]
   const all = overview([service('web')], [task('failed', TASK_CURRENT, 9, EXIT_3)], troubles)
-  const problems = problemsOf(all, [...troubles, trouble('node-down', 'node', 'tern')])
+  const troubleGroups = groupTroubles(all, [...troubles, trouble('node-down', 'node', 'tern')])
   assert.deepEqual(
-    problems.map(each => [each.title, each.figure, each.reason, each.isSevere, each.troubles.length]),
+    troubleGroups.map(each => [each.title, each.figure, each.reason, each.isSevere, each.troubles.length]),
     [
       ['web is down', '0/1', 'exited with status 3, and was not restarted', true, 2],
       ['node-down of skua', '', 'The cause', true, 1],
       ['Disk full', '', '94 %. The cause', false, 1],
     ],
   )
-  assert.equal(outageHeadline(problems), '1 service and 1 node are down')
-  assert.equal(outageHeadline(problems.slice(2)), undefined)
+  assert.equal(outageHeadline(troubleGroups), '1 service and 1 node are down')
+  assert.equal(outageHeadline(troubleGroups.slice(2)), undefined)
 })

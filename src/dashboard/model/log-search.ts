@@ -1,4 +1,4 @@
-import type { FoundLine, LogSearchMessage } from '../../features/log-retention/model.ts'
+import type { FoundLine, LogSearchMessage } from '../../features/kept-logs/model.ts'
 
 export const FOUND_MAX = 500
 /** In seconds; 0: all that is kept. */

@@ -4,12 +4,12 @@ import { counted, firstSentence } from './format.ts'
 
 /** The classes of troubles, worst first. All but the last two are red. */
 const CLASSES = ['no-leader', 'service-down', 'node-down', 'critical', 'degraded', 'warning'] as const
-type ProblemClass = (typeof CLASSES)[number]
+type TroubleClass = (typeof CLASSES)[number]
 
 /** One line in the list of troubles: a service with all its troubles, or any other trouble. */
-export interface Problem {
+export interface TroubleGroup {
   readonly key: string
-  readonly class: ProblemClass
+  readonly class: TroubleClass
   readonly isSevere: boolean
   readonly title: string
   /** Serving and wanted replicas, such as `0/3`; empty unless the title is a service's health. */
@@ -21,19 +21,19 @@ export interface Problem {
 }
 
 /** Everything that needs an operator's attention, worst first. */
-export function problemsOf({ services, nodes }: Overview, all: readonly TroubleJson[]): Problem[] {
+export function groupTroubles({ services, nodes }: Overview, all: readonly TroubleJson[]): TroubleGroup[] {
   // The managers keep a trouble listed for a while after its end.
   const isOver = ({ Kind, Subject }: TroubleJson): boolean =>
     Kind === 'node-down' && nodes.get(Subject.ID)?.node.state === 'ready'
   const others = all.filter(trouble => !services.has(trouble.Subject.ID) && !isOver(trouble))
-  return [...[...services.values()].flatMap(serviceProblem), ...others.map(troubleProblem)].sort(
+  return [...[...services.values()].flatMap(serviceGroup), ...others.map(groupOfOne)].sort(
     (one, other) => CLASSES.indexOf(one.class) - CLASSES.indexOf(other.class),
   )
 }
 
 /** What is down, such as `2 services and 1 node are down`; undefined if nothing is known to be. */
-export function outageHeadline(problems: readonly Problem[]): string | undefined {
-  const count = (which: ProblemClass): number => problems.filter(problem => problem.class === which).length
+export function outageHeadline(troubleGroups: readonly TroubleGroup[]): string | undefined {
+  const count = (which: TroubleClass): number => troubleGroups.filter(group => group.class === which).length
   if (count('no-leader') > 0) return 'The present state is unknown'
   const [services, nodes] = [count('service-down'), count('node-down')]
   if (services + nodes === 0) return undefined
@@ -44,20 +44,20 @@ export function outageHeadline(problems: readonly Problem[]): string | undefined
   return `${parts.join(' and ')} ${services + nodes === 1 ? 'is' : 'are'} down`
 }
 
-function serviceProblem(summary: ServiceSummary): readonly Problem[] {
+function serviceGroup(summary: ServiceSummary): readonly TroubleGroup[] {
   const { service, health, running, wanted, troubles } = summary
   const worst = troubles.find(({ Severity }) => Severity === 'critical') ?? troubles[0]
   const own = { key: service.id, troubles, summary }
   const isTroubleClearer = health.reason === '' || running >= wanted || service.hasRuns
   if (worst !== undefined && isTroubleClearer)
-    return [{ ...troubleProblem(worst), ...(health.level === 'failing' && classed('critical')), ...own }]
+    return [{ ...groupOfOne(worst), ...(health.level === 'failing' && classed('critical')), ...own }]
   if (health.reason === '') return []
   const which = health.level === 'down' ? 'service-down' : health.level === 'failing' ? 'critical' : 'degraded'
   const title = `${service.name} is ${health.level}`
   return [{ ...own, ...classed(which), title, figure: `${running}/${wanted}`, reason: health.reason }]
 }
 
-function troubleProblem(trouble: TroubleJson): Problem {
+function groupOfOne(trouble: TroubleJson): TroubleGroup {
   const { ID, Kind, Severity, Title, Cause } = trouble
   const which = Kind === 'quorum-lost' ? 'no-leader' : Kind === 'node-down' ? Kind : Severity
   // A title may end in a count. Drop it for a down node: it counts services, which have their own lines.
@@ -67,6 +67,6 @@ function troubleProblem(trouble: TroubleJson): Problem {
   return { key: ID, ...classed(which), title, figure: '', reason, troubles: [trouble] }
 }
 
-function classed(which: ProblemClass): Pick<Problem, 'class' | 'isSevere'> {
+function classed(which: TroubleClass): Pick<TroubleGroup, 'class' | 'isSevere'> {
   return { class: which, isSevere: CLASSES.indexOf(which) <= CLASSES.indexOf('critical') }
 }

@@ -9,7 +9,7 @@ export interface VolumeSummary {
   readonly volume: StickyVolumeJson
   readonly backup: BackupStatusJson | undefined
   /** Warnings and errors from the status of the volume and of its backups. */
-  readonly problems: readonly string[]
+  readonly warnings: readonly string[]
   /** The open troubles whose subject is this volume. */
   readonly troubles: readonly TroubleJson[]
   readonly level: (typeof LEVELS)[number]
@@ -26,12 +26,12 @@ export function volumeSummaries(
   return Volumes.map((volume): VolumeSummary => {
     const backup = statuses.get(`${volume.Node}/${volume.Name}`)
     const failure = backup?.Failure && `The last backup failed: ${backup.Failure.Message}`
-    const problems = [volume.Problem, failure, backup?.Problem, backup?.Last?.Warning].flatMap(text => text || [])
+    const warnings = [volume.Problem, failure, backup?.Problem, backup?.Last?.Warning].flatMap(text => text || [])
     const troubles = allTroubles.filter(({ Subject }) => Subject.ID === volume.ID)
     const isSevere =
       ['away', 'lost'].includes(volume.State) || Boolean(failure) || troubles.some(each => each.Severity === 'critical')
-    const level = isSevere ? 'severe' : problems.length + troubles.length > 0 ? 'warning' : 'well'
-    return { volume, backup, problems, troubles, level }
+    const level = isSevere ? 'severe' : warnings.length + troubles.length > 0 ? 'warning' : 'well'
+    return { volume, backup, warnings, troubles, level }
   }).sort((a, b) => rank(a) - rank(b) || a.volume.Name.localeCompare(b.volume.Name, 'en', { numeric: true }))
 }
 

@@ -5,7 +5,7 @@ import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import { SIGN_ON_PATH } from '../../api/engine/access-json.ts'
 import { FEATURE_VIEWS } from '../../features/page.ts'
 import { overviewOf } from '../model/overview.ts'
-import { outageHeadline, problemsOf } from '../model/troubles.ts'
+import { outageHeadline, groupTroubles } from '../model/troubles.ts'
 import { readViewAddress } from '../model/view-address.ts'
 import { duration, sentence } from '../model/format.ts'
 import { DashboardContext, linkTo, useDashboard, useHasRole, usePoll, type Views } from './dashboard.ts'
@@ -76,12 +76,12 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   const nowMs = feed.nowMs()
   const troubles = usePoll(session, feed.isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
   const isStale = (feed.outage ?? state.stale) !== undefined
-  const { overview, problems } = useMemo(() => {
+  const { overview, troubleGroups } = useMemo(() => {
     const open = troubles.value?.Troubles ?? []
     const overview = overviewOf(state, nowMs, open, isStale)
-    return { overview, problems: problemsOf(overview, open) }
+    return { overview, troubleGroups: groupTroubles(overview, open) }
   }, [state.revision, Math.floor(nowMs / TICK_MS), troubles.value, isStale])
-  const count = problems.length
+  const count = troubleGroups.length
   useEffect(() => {
     document.title = count > 0 ? `(${count}) Shoal` : 'Shoal'
   }, [count])
@@ -99,7 +99,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
         state,
         overview,
         troubles,
-        problems,
+        troubleGroups,
         isStale,
         range,
         setRange,
@@ -135,7 +135,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
 }
 
 function Sidebar({ current }: { readonly current: string }): VNode {
-  const { session, state, problems, isStale } = useDashboard()
+  const { session, state, troubleGroups, isStale } = useDashboard()
   const isAdmin = useHasRole('admin')
   return (
     <header class="rail">
@@ -148,8 +148,8 @@ function Sidebar({ current }: { readonly current: string }): VNode {
           <a key={view} href={linkTo(view)} aria-current={view === current ? 'page' : undefined}>
             <Icon name={icon} />
             {text}
-            {view === '' && problems.length > 0 && (
-              <b class={problems[0]?.isSevere ? 'badge severe' : 'badge'}>{problems.length}</b>
+            {view === '' && troubleGroups.length > 0 && (
+              <b class={troubleGroups[0]?.isSevere ? 'badge severe' : 'badge'}>{troubleGroups.length}</b>
             )}
           </a>
         ))}
@@ -169,13 +169,13 @@ function Sidebar({ current }: { readonly current: string }): VNode {
 
 /** Names what is down on every page but the cluster's, whose headline does that. */
 function OutageBar(): VNode | null {
-  const { problems } = useDashboard()
-  const headline = outageHeadline(problems)
+  const { troubleGroups } = useDashboard()
+  const headline = outageHeadline(troubleGroups)
   if (headline === undefined) return null
-  const names = problems
-    .filter(problem => problem.class === 'service-down' || problem.class === 'node-down')
+  const names = troubleGroups
+    .filter(group => group.class === 'service-down' || group.class === 'node-down')
     .map(({ summary, troubles }) => summary?.service.name ?? troubles[0]?.Subject.Name)
-  const [worst] = problems
+  const [worst] = troubleGroups
   return (
     <a class="outage-bar" href={linkTo('')}>
       <Mark phase="failed" />
@@ -187,9 +187,9 @@ function OutageBar(): VNode | null {
 
 /** Warns when the data is stale or comes from a worker, so that it is not mistaken for the cluster's current state. */
 function Banner(): VNode | null {
-  const { feed, state, problems, nowMs } = useDashboard()
+  const { feed, state, troubleGroups, nowMs } = useDashboard()
   const old = feed.outage ?? state.stale
-  const isReasonListed = feed.outage === undefined && problems[0]?.class === 'no-leader'
+  const isReasonListed = feed.outage === undefined && troubleGroups[0]?.class === 'no-leader'
   if (old !== undefined)
     return (
       <p class="banner" role="alert">

@@ -8,7 +8,7 @@ import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import type { ClusterState } from '../model/cluster-state.ts'
 import { mergeLines } from '../model/log-lines.ts'
 import type { Overview } from '../model/overview.ts'
-import type { Problem } from '../model/troubles.ts'
+import type { TroubleGroup } from '../model/troubles.ts'
 import type { LiveFeed } from './live-feed.ts'
 import { request } from './session.ts'
 
@@ -20,7 +20,7 @@ export interface Dashboard {
   readonly overview: Overview
   readonly troubles: Polled<TroublesJson>
   /** The troubles and the unhealthy services, worst first. */
-  readonly problems: readonly Problem[]
+  readonly troubleGroups: readonly TroubleGroup[]
   /** The rows may be out of date: there is no leader, or no connection. */
   readonly isStale: boolean
   /** The time range that the user has chosen for the charts. */

@@ -5,7 +5,7 @@ import type { StackDeployed, StackPlan, StackRollbackRequest } from '../../api/e
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { runningJobs } from '../../api/engine/stack-jobs.ts'
-import type { FollowJson } from '../../features/git-sync/model/json.ts'
+import type { FollowJson } from '../../features/follow/model/json.ts'
 // The previews' rows of `Answers`, which no other file of the page imports.
 import type {} from '../../features/previews/model.ts'
 import type { Deployment } from '../model/deployments.ts'

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { isUpdating } from '../model/health.ts'
 import { slotKey } from '../model/overview.ts'
-import type { Problem } from '../model/troubles.ts'
+import type { TroubleGroup } from '../model/troubles.ts'
 import { counted, duration, sentence } from '../model/format.ts'
 import { linkTo, useDashboard, useHasRole } from './dashboard.ts'
 import { RemoveNode } from './node-actions.tsx'
@@ -14,15 +14,15 @@ import { Edit, UpdateActions } from './service-actions.tsx'
 const LINES_MAX = 6
 
 /** A card with one line per trouble. */
-export function ProblemList({ lines }: { readonly lines: readonly VNode[] }): VNode | null {
+export function TroubleLines({ lines }: { readonly lines: readonly VNode[] }): VNode | null {
   const [isExpanded, setExpanded] = useState(false)
   if (lines.length === 0) return null
   return (
-    <section class="problems" aria-label="Problems">
+    <section class="troubles" aria-label="Troubles">
       {isExpanded ? lines : lines.slice(0, LINES_MAX)}
       {lines.length > LINES_MAX && (
         <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
-          {isExpanded ? 'Show fewer' : `Show ${counted(lines.length - LINES_MAX, 'more problem')}`}
+          {isExpanded ? 'Show fewer' : `Show ${counted(lines.length - LINES_MAX, 'more trouble')}`}
         </button>
       )}
     </section>
@@ -40,9 +40,9 @@ interface LineProps extends Children {
 }
 
 /** One line that opens to its children. */
-export function ProblemLine({ title, isSevere, figure, reason, note, isOpen, children }: LineProps): VNode {
+export function TroubleLine({ title, isSevere, figure, reason, note, isOpen, children }: LineProps): VNode {
   return (
-    <details class={isSevere ? 'problem severe' : 'problem'} open={isOpen}>
+    <details class={isSevere ? 'trouble severe' : 'trouble'} open={isOpen}>
       <summary>
         <Mark phase={isSevere ? 'failed' : 'pending'} />
         <span class="title">
@@ -83,18 +83,18 @@ export function CauseAndRemedy({ cause, remedy }: Readonly<Record<'cause' | 'rem
 }
 
 interface DetailsProps extends Children {
-  readonly problem: Problem
+  readonly group: TroubleGroup
   /** Set on the page of the trouble's subject: the entry starts expanded, and omits actions that the page has. */
   readonly isOnOwnPage?: boolean
   readonly tag?: ComponentChildren
 }
 
 /** One entry in the list of troubles. Its children are additional actions. */
-export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsProps): VNode {
-  const { nowMs, problems } = useDashboard()
-  const { title, isSevere, figure, reason, troubles, summary } = problem
+export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsProps): VNode {
+  const { nowMs, troubleGroups } = useDashboard()
+  const { title, isSevere, figure, reason, troubles, summary } = group
   // The managers list a lost node in place of the services that wait for it.
-  const ofNode = problems.find(
+  const ofNode = troubleGroups.find(
     other => other.class === 'node-down' && other.troubles[0]?.Subject.ID === summary?.health.lostNodeId,
   )
   const explained = troubles.length > 0 ? troubles : (ofNode?.troubles ?? [])
@@ -106,7 +106,7 @@ export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsP
     </>
   )
   return (
-    <ProblemLine {...{ title, isSevere, figure, reason, note }} isOpen={isOnOwnPage}>
+    <TroubleLine {...{ title, isSevere, figure, reason, note }} isOpen={isOnOwnPage}>
       {explained.map(({ Title, Cause, Remedy }) => (
         <>
           {!Title.startsWith(title) && <h3>{Title}</h3>}
@@ -121,21 +121,21 @@ export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsP
       )}
       {!isOnOwnPage && (
         <div class="actions">
-          <Actions problem={problem} />
+          <Actions group={group} />
           {children}
         </div>
       )}
-    </ProblemLine>
+    </TroubleLine>
   )
 }
 
 /** The troubles of one service, node or volume, for its own page. */
-export function OwnProblems({ id }: { readonly id: string }): VNode {
-  const own = useDashboard().problems.filter(({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id)
+export function OwnTroubles({ id }: { readonly id: string }): VNode {
+  const own = useDashboard().troubleGroups.filter(({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id)
   return (
-    <ProblemList
-      lines={own.map(problem => (
-        <ProblemDetails key={problem.key} problem={problem} isOnOwnPage />
+    <TroubleLines
+      lines={own.map(group => (
+        <TroubleDetails key={group.key} group={group} isOnOwnPage />
       ))}
     />
   )
@@ -151,7 +151,7 @@ function subjectLink({ Type, ID, Name }: TroubleJson['Subject'], isAdmin: boolea
   return Type === 'host' ? linkTo('routes') : undefined
 }
 
-function Actions({ problem: { troubles, summary } }: { readonly problem: Problem }): VNode {
+function Actions({ group: { troubles, summary } }: { readonly group: TroubleGroup }): VNode {
   const { state, overview } = useDashboard()
   const isAdmin = useHasRole('admin')
   const service = summary?.service

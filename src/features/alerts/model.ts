@@ -20,9 +20,9 @@ export interface ChannelJson {
   readonly Error?: string
 }
 
-/** An alert: a cluster problem ("trouble") that has lasted long enough to send a notification. */
+/** An alert: a cluster trouble that has lasted long enough to send a notification. */
 export interface AlertJson {
-  /** The id of the underlying problem. */
+  /** The id of the underlying trouble. */
   readonly ID: string
   readonly Kind: string
   /** The name of the node, service, volume or host. */
@@ -31,7 +31,7 @@ export interface AlertJson {
   readonly Cause: string
   readonly Remedy: string
   readonly Since: string
-  /** muted: the alert is sent when the mute ends. clearing: the problem is gone, and resolves unless it returns. */
+  /** muted: the alert is sent when the mute ends. clearing: the trouble is gone, and resolves unless it returns. */
   readonly State: 'open' | 'muted' | 'clearing'
 }
 
@@ -103,7 +103,7 @@ export function isChannelName(text: string): boolean {
   return /^[a-z\d](?:[\w-]{0,30}[a-z\d])?$/i.test(text)
 }
 
-/** Whether a mute applies to a problem with this id, kind and subject. An empty `match` applies to all. */
+/** Whether a mute applies to a trouble with this id, kind and subject. An empty `match` applies to all. */
 export function muteMatches(match: string, names: readonly string[]): boolean {
   return match === '' || names.some(name => name.toLowerCase() === match.toLowerCase())
 }

@@ -7,7 +7,7 @@ import { useDashboard, useHasRole, usePoll } from '../../dashboard/page/dashboar
 import { Dialog, Field } from '../../dashboard/page/dialog.tsx'
 import { usePages } from '../../dashboard/page/pagination.tsx'
 import { Button, Heading, Mark, Panel, Table, FetchError, When } from '../../dashboard/page/components.tsx'
-import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/trouble-list.tsx'
+import { TroubleDetails, TroubleLine, TroubleLines } from '../../dashboard/page/trouble-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
 import {
   type AddChannelRequest,
@@ -41,9 +41,9 @@ interface Changes {
   readonly onChange: () => void
 }
 
-/** The dashboard's alerts page: open problems, sent alerts, the channels' delivery state, and mutes. */
+/** The dashboard's alerts page: open troubles, sent alerts, the channels' delivery state, and mutes. */
 export function AlertsView(): VNode {
-  const { session, state, troubles, problems, showDialog } = useDashboard()
+  const { session, state, troubles, troubleGroups, showDialog } = useDashboard()
   const { value, error, refresh } = usePoll(session, state.info?.role === 'manager' ? PATH : undefined, POLL_MS)
   const mayChange = useHasRole('admin')
   const open = troubles.value?.Troubles ?? []
@@ -53,30 +53,30 @@ export function AlertsView(): VNode {
   const stateOf = ({ ID, Kind, Subject }: TroubleJson): AlertJson['State'] | undefined =>
     alerts.get(ID)?.State ??
     (value?.Mutes.some(({ Match }) => muteMatches(Match, [ID, Kind, Subject.Name])) ? 'muted' : undefined)
-  const lines = problems
-    .filter(problem => problem.troubles.length > 0)
-    .map(problem => {
-      const states = problem.troubles.map(stateOf)
+  const lines = troubleGroups
+    .filter(group => group.troubles.length > 0)
+    .map(group => {
+      const states = group.troubles.map(stateOf)
       const shown = states.includes('open') ? 'open' : states[0]
       const tag = value && (
         <span class={shown === 'open' ? 'tag failure' : 'tag'}>{shown ? STATES[shown] : 'no alert yet'}</span>
       )
       return (
-        <ProblemDetails key={problem.key} problem={problem} tag={tag}>
-          {problem.troubles
+        <TroubleDetails key={group.key} group={group} tag={tag}>
+          {group.troubles
             .filter(trouble => mayChange && stateOf(trouble) !== 'muted')
             .map(({ ID, Kind, Title }) => (
               <Button label={`Mute: ${Title}`} onClick={() => mute(ID)}>
-                {problem.troubles.length > 1 ? `Mute ${Kind}…` : 'Mute…'}
+                {group.troubles.length > 1 ? `Mute ${Kind}…` : 'Mute…'}
               </Button>
             ))}
-        </ProblemDetails>
+        </TroubleDetails>
       )
     })
   const clearingLines = clearing.map(({ ID, Title, State }) => (
-    <ProblemLine key={ID} title={Title} isSevere={false} note={<span class="tag">{STATES[State]}</span>}>
+    <TroubleLine key={ID} title={Title} isSevere={false} note={<span class="tag">{STATES[State]}</span>}>
       <p>It is no longer among the troubles.</p>
-    </ProblemLine>
+    </TroubleLine>
   ))
   const text = `${counted(open.length, 'open trouble')}${value ? `, ${counted(value.Channels.length, 'channel')}` : ''}`
   return (
@@ -86,7 +86,7 @@ export function AlertsView(): VNode {
       </Heading>
       <FetchError what="The troubles" error={troubles.error} />
       <FetchError what="Channels and mutes" error={error} />
-      <ProblemList lines={[...lines, ...clearingLines]} />
+      <TroubleLines lines={[...lines, ...clearingLines]} />
       {value?.History && <History sent={value.History} />}
       {value && <Channels channels={value.Channels} onChange={refresh} />}
       {value && <Mutes mutes={value.Mutes} onChange={refresh} />}

@@ -8,7 +8,7 @@ import { imagesOfTask } from '../../api/swarm/task-images.ts'
 import { isTerminal, stateOf } from '../../api/swarm/task-state.ts'
 import { cancellationOf } from '../../base/rpc.ts'
 
-/** Tells nodes which images they must keep, and drops unused cluster images for a manager that needs space. */
+/** Tells nodes which images they must keep, and drops unused pushed images for a manager that needs space. */
 export const DISK_CLEANUP: ManagerFeature = {
   name: 'disk-cleanup',
   rpcs: ({ store }) => [

@@ -5,7 +5,7 @@ import { isAnswering, routeSummaries, type RouteSummary } from '../../dashboard/
 import { counted, timeOfDay } from '../../dashboard/model/format.ts'
 import { useDashboard, useHasRole, usePoll } from '../../dashboard/page/dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, FetchError, When } from '../../dashboard/page/components.tsx'
-import { CauseAndRemedy, ProblemLine, ProblemList } from '../../dashboard/page/trouble-list.tsx'
+import { CauseAndRemedy, TroubleLine, TroubleLines } from '../../dashboard/page/trouble-list.tsx'
 import type { IngressRoute, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
 
 const POLL_MS = 5_000
@@ -87,12 +87,12 @@ export function RoutesView(): VNode {
       </Heading>
       <FetchError what="The routes" error={error} />
       <FetchError what="The requests" error={traffic.error} />
-      <ProblemList
+      <TroubleLines
         lines={Problems.toSorted((a, b) => Number(b.Level === 'error') - Number(a.Level === 'error')).map(
           ({ Level, Message, Remedy }) => (
-            <ProblemLine key={Message} title={Message} isSevere={Level === 'error' && ingress?.IsOn === true}>
+            <TroubleLine key={Message} title={Message} isSevere={Level === 'error' && ingress?.IsOn === true}>
               <CauseAndRemedy cause="" remedy={Remedy} />
-            </ProblemLine>
+            </TroubleLine>
           ),
         )}
       />

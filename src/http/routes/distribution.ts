@@ -30,12 +30,12 @@ export interface DistributionBackend {
  */
 export function distributionRoutes(
   backend: DistributionBackend,
-  describeClusterImage?: DescribeImage,
+  describePushedImage?: DescribeImage,
 ): readonly Route[] {
   return [
     route('GET', '/distribution/{name...}/json', async request => {
       const name = request.params.name ?? ''
-      const ofCluster = await describeClusterImage?.(name, request.signal, scopeOf(request))
+      const ofCluster = await describePushedImage?.(name, request.signal, scopeOf(request))
       if (ofCluster !== undefined) return json(ofCluster)
       if (backend.distribution !== undefined)
         return json(await backend.distribution(name, request.header('x-registry-auth'), request.signal))

@@ -86,6 +86,7 @@ export async function awaitPrivateAddress(
   if (facts !== undefined) return facts
   throw machineProblem(
     `${hostname}: its provider gave it the private address ${address}, but no interface has that after ` +
-      `${PRIVATE_ADDRESS_TIMEOUT_MS / 1000} s. Run "shoal machine stop ${hostname}": the next start attaches the network again`,
+      `${PRIVATE_ADDRESS_TIMEOUT_MS / 1000} s. Run "shoal machine stop ${hostname}": ` +
+      `the next start attaches the network again`,
   )
 }

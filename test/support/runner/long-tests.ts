@@ -56,8 +56,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'src/features/cluster-backups src/daemon/restic',
     tests: 'several-stacks:30 failed-migration:150 backup-tests:400 total-loss:450',
   }),
-  row('long/cluster-images', {
-    covers: 'src/features/cluster-images src/machine/push',
+  row('long/pushed-images', {
+    covers: 'src/features/pushed-images src/machine/push',
     tests: 'pushed-images:60 cluster-builds:100 deployer-builds:120',
     related: 'upgrade/pushed-images',
   }),
@@ -65,8 +65,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'src/features/disk-cleanup',
     tests: 'disk-pressure:120 disk-cleaning:400',
   }),
-  row('long/git-sync', {
-    covers: 'src/features/git-sync',
+  row('long/follow', {
+    covers: 'src/features/follow',
     tests: 'follow-unattended:130 follow:220 follow-faults:150 follow-guards:190',
     related: 'upgrade/working-cluster long/image-updates/image-updates-follow',
   }),
@@ -87,8 +87,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'shared-layers:30',
     related: 'upgrade/shared-layers',
   }),
-  row('long/log-retention', {
-    covers: 'src/features/log-retention agent/engine/log src/base/go-regexp',
+  row('long/kept-logs', {
+    covers: 'src/features/kept-logs agent/engine/log src/base/go-regexp',
     tests: 'kept-logs:100',
     related: 'upgrade/log-search',
   }),

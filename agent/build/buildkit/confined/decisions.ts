@@ -1,4 +1,4 @@
-import { CLUSTER_ALIAS_OPTION, CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
+import { CLUSTER_ALIAS_OPTION, PUSHED_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import type { FrontendSolveRequest } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { NO_REPOSITORIES, notForDeployers } from '../../deployer-refusal.ts'
@@ -104,7 +104,7 @@ export const OPTIONS: Decisions = {
   'label:*': 'allowed',
   'attest:*': 'allowed',
   'image-resolve-mode': 'allowed',
-  [CLUSTER_IMAGE_OPTION]: 'allowed',
+  [PUSHED_IMAGE_OPTION]: 'allowed',
   [`${CLUSTER_ALIAS_OPTION}*`]: 'allowed',
   'no-cache': 'allowed',
   'add-hosts': 'allowed',
@@ -186,7 +186,7 @@ export function checkDeployerSolve(request: ControlSolveRequest): void {
 export function checkDeployerFrontend(request: FrontendSolveRequest): void {
   checkOptions(request.frontendOpt)
   checkFields(request, FRONTEND_FIELDS)
-  if (!request.frontendOpt[CLUSTER_IMAGE_OPTION]) throw notForDeployers('another client', 'build with "shoal up"')
+  if (!request.frontendOpt[PUSHED_IMAGE_OPTION]) throw notForDeployers('another client', 'build with "shoal up"')
 }
 
 /** @throws `out-of-scope` (permission-denied) */

@@ -22,7 +22,7 @@ import { ClientSessions, type BuildClient } from '../session/client-session.ts'
 import { tunnelConnection } from '../session/tunnel-connection.ts'
 import { serveCache } from './cache-calls.ts'
 import { ClientBuilds, runInBuild, type ClientBuild } from './client-builds.ts'
-import type { FindClusterImage } from './cluster-build.ts'
+import type { FindPushedImage } from './cluster-build.ts'
 import { dropUnused, finishBuild } from './finish-build.ts'
 import { keepingUnknownFields } from './known-fields.ts'
 import { LlbBridge, type BridgeDeps } from './llb-bridge.ts'
@@ -46,7 +46,7 @@ export interface BuildkitDeps {
   readonly architecture: string
   /** The address that containers have for "host-gateway". */
   readonly hostGateway: () => Promise<string | undefined>
-  readonly findClusterImage?: FindClusterImage | undefined
+  readonly findPushedImage?: FindPushedImage | undefined
   /** Turns a connection that a client opened into one over which the daemon calls that client. */
   readonly callOver: (connection: Duplex) => BuildClient & Disposable
 }

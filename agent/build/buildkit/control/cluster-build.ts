@@ -2,7 +2,7 @@ import type { BuildRequest, Confinement } from '../../../../src/api/engine/build
 import { parseReference, referenceKey, withTag } from '../../../../src/api/engine/image-reference.ts'
 import {
   CLUSTER_ALIAS_OPTION,
-  CLUSTER_IMAGE_OPTION,
+  PUSHED_IMAGE_OPTION,
   INPUTS_ANSWER,
 } from '../../../../src/api/engine/pushed-image-json.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
@@ -21,7 +21,7 @@ import type { ClientBuild } from './client-builds.ts'
  * @param wanted.stack set for a deployer's build, which may not use other stacks' images
  * @returns the image's id; undefined if no image was pushed under that name
  */
-export type FindClusterImage = (
+export type FindPushedImage = (
   wanted: { readonly name: string; readonly platform: Platform; readonly stack?: string | undefined },
   signal: AbortSignal,
 ) => Promise<string | undefined>
@@ -41,7 +41,7 @@ interface ClusterDeps {
   readonly client: BuildClient
   readonly engine: Pick<BuilderParts, 'store' | 'registry'>
   readonly architecture: string
-  readonly findClusterImage?: FindClusterImage | undefined
+  readonly findPushedImage?: FindPushedImage | undefined
   readonly confined?: Confined | undefined
 }
 
@@ -55,7 +55,7 @@ export function clusterRequest(
   signal: AbortSignal,
 ): Pick<BuildRequest, 'findImage' | 'noteInput' | 'confinement'> {
   const { build, architecture, confined } = deps
-  if (options[CLUSTER_IMAGE_OPTION] === undefined && confined === undefined) return {}
+  if (options[PUSHED_IMAGE_OPTION] === undefined && confined === undefined) return {}
   const noteInput = (facts: readonly unknown[]): void => void build.inputs.push(keyOf(...facts))
   noteInput([text])
   for (const option of Object.entries(options)) if (!NON_INPUT_OPTIONS.test(option[0])) noteInput(option)
@@ -82,15 +82,15 @@ async function findBase(
   deps: ClusterDeps,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { confined, findClusterImage } = deps
+  const { confined, findPushedImage } = deps
   if (IMAGE_ID.test(given)) {
     if (confined === undefined) return undefined
     throw notForDeployers('the id of an image', 'name one of a registry, of this stack, or of "shoal machine push"')
   }
   const name = withTag(options[`${CLUSTER_ALIAS_OPTION}${nameKey(given)}`] || given)
   // With `image: nginx` and `FROM nginx`, each build would start from the one before it.
-  const isResult = nameKey(name) === nameKey(options[CLUSTER_IMAGE_OPTION] ?? '')
-  const pushed = isResult ? undefined : await findClusterImage?.({ name, platform, stack: confined?.stack }, signal)
+  const isResult = nameKey(name) === nameKey(options[PUSHED_IMAGE_OPTION] ?? '')
+  const pushed = isResult ? undefined : await findPushedImage?.({ name, platform, stack: confined?.stack }, signal)
   if (pushed !== undefined || confined === undefined) return pushed
   const pulls = options['image-resolve-mode'] === 'pull'
   return confined.bases.find({ stack: confined.stack, name, platform, pulls }, deps, signal)
@@ -98,7 +98,7 @@ async function findBase(
 
 /** The managers keep the result of a build for the cluster, so without a tag it is only cache here. */
 export async function finishForCluster(build: ClientBuild, store: ImageStore): Promise<ExportAnswer> {
-  if (build.options[CLUSTER_IMAGE_OPTION] === undefined) return {}
+  if (build.options[PUSHED_IMAGE_OPTION] === undefined) return {}
   for (const id of build.kept) if (store.namesOf(id).length === 0) await store.marks.set(id, 'cache')
   return { [INPUTS_ANSWER]: keyOf(...build.inputs.toSorted()) }
 }

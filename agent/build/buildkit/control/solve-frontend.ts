@@ -21,7 +21,7 @@ import { openSource } from '../frontend/open-folder.ts'
 import { BuildPolicy, resolveImage } from '../policy/build-policy.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
-import type { Confined, FindClusterImage } from './cluster-build.ts'
+import type { Confined, FindPushedImage } from './cluster-build.ts'
 import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
@@ -30,7 +30,7 @@ export interface SolveDeps {
   readonly builder: Builder
   readonly engine: BuilderParts
   readonly sessions: ClientSessions
-  readonly findClusterImage?: FindClusterImage | undefined
+  readonly findPushedImage?: FindPushedImage | undefined
   readonly confined?: Confined | undefined
 }
 /** The dependencies of one call, including the build that it belongs to. */
@@ -44,7 +44,7 @@ export async function solveFrontend(
   signal: AbortSignal,
 ): Promise<FrontendSolveResponse> {
   const { frontend, frontendOpt, frontendInputs: inputs, definition } = request
-  const { builder, engine, sessions, confined, findClusterImage } = given
+  const { builder, engine, sessions, confined, findPushedImage } = given
   if (confined !== undefined) checkDeployerFrontend(request)
   refuseUnknownFields(request, "frontend's SolveRequest")
   const terms = await abortable(build.opened.promise, signal)
@@ -82,7 +82,7 @@ export async function solveFrontend(
     return { result: { metadata: Object.fromEntries(answer.map(([name, text]) => [name, Buffer.from(text)])) } }
   }
   build.exchange ??= openExchange(request, call)
-  return { result: await buildPlatforms(options, { ...parts, findClusterImage, confined }, signal) }
+  return { result: await buildPlatforms(options, { ...parts, findPushedImage, confined }, signal) }
 }
 
 /** Creates the build's source policy. Undefined if the client has set none. */

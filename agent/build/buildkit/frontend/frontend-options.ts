@@ -1,4 +1,4 @@
-import { CLUSTER_ALIAS_OPTION, CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
+import { CLUSTER_ALIAS_OPTION, PUSHED_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import { checkOptions, notSupported, type OptionTable } from '../control/option-table.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 
@@ -13,7 +13,7 @@ export const FRONTEND_OPTIONS: OptionTable = {
   'label:*': 'text',
   'attest:*': 'text',
   'image-resolve-mode': ['default', 'local', 'pull'],
-  [CLUSTER_IMAGE_OPTION]: 'text',
+  [PUSHED_IMAGE_OPTION]: 'text',
   [`${CLUSTER_ALIAS_OPTION}*`]: 'text',
   // Contexts.
   context: 'text',

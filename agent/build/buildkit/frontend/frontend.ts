@@ -15,7 +15,7 @@ import type { Builder } from '../../../engine/engine.ts'
 import { lentFolder } from '../../stages/source-folders.ts'
 import { StepError } from '../../stages/step-error.ts'
 import { holdResult, type ClientBuild } from '../control/client-builds.ts'
-import { clusterRequest, type Confined, type FindClusterImage } from '../control/cluster-build.ts'
+import { clusterRequest, type Confined, type FindPushedImage } from '../control/cluster-build.ts'
 import { openAgentSocket } from '../session/agent-socket.ts'
 import { credentialsFor } from '../session/credentials.ts'
 import { unlessMissing } from '../session/client-session.ts'
@@ -36,7 +36,7 @@ export interface FrontendDeps extends HostImages, Pick<FolderDeps, 'client' | 'o
   /** Reports the progress of the Dockerfile's steps. */
   readonly steps: BuildSteps
   readonly builder: Builder
-  readonly findClusterImage?: FindClusterImage | undefined
+  readonly findPushedImage?: FindPushedImage | undefined
   readonly confined?: Confined | undefined
   readonly engine: Pick<BuilderParts, 'root' | 'random' | 'store' | 'kernel' | 'registry'>
   /** Contexts that the client passes as LLB definitions, by name. */

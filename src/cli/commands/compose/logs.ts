@@ -2,7 +2,7 @@ import type { Service } from '../../../api/engine/swarm-json.ts'
 import { HELD_REPLICAS_LABEL } from '../../../api/swarm/stack.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle, unsupported } from '../../command/flag.ts'
-import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
+import { printLogs, SEARCH_FLAGS } from '../../../features/kept-logs/cli/search-logs.ts'
 import { copyLogsOfAll } from '../../output/service-log.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
 

@@ -17,7 +17,7 @@ export const MACHINE_PATCH = command({
   words: [0],
   flags: {
     'dry-run': toggle('Only show what would be done; exit with 2 if there is anything'),
-    ignore: texts('Continue despite a problem, given by its kind or ID', { value: 'trouble' }),
+    ignore: texts('Continue despite a trouble, given by its kind or ID', { value: 'trouble' }),
     'no-reboot': toggle('Never reboot'),
     reboot: toggle('Also reboot the machines that do not need it'),
     timeout: duration('Timeout for a drain, and for the services to recover after each node (default 30m)'),

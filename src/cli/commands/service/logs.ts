@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
+import { printLogs, SEARCH_FLAGS } from '../../../features/kept-logs/cli/search-logs.ts'
 import { copyLogs, findLogged } from '../../output/service-log.ts'
 
 export const SERVICE_LOGS = command({

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/follow/cli/follow-api.ts'
 import { printSkippedBuilds } from '../../stack/build-images.ts'
 import { deployRequest } from '../../stack/deploy-to-shoal.ts'
 import { readPlan } from '../../stack/plan-file.ts'

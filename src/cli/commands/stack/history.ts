@@ -1,5 +1,5 @@
 import { printableLine } from '../../../base/text/printable.ts'
-import { shortId } from '../../../features/git-sync/model/json.ts'
+import { shortId } from '../../../features/follow/model/json.ts'
 import type { StackOrigin } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'

@@ -1,6 +1,6 @@
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { printLogs, SEARCH_FLAGS } from '../../../features/log-retention/cli/search-logs.ts'
+import { printLogs, SEARCH_FLAGS } from '../../../features/kept-logs/cli/search-logs.ts'
 import { copyLogsOfAll } from '../../output/service-log.ts'
 import { nothingFound, stackServices } from '../../stack/stack-services.ts'
 

@@ -4,7 +4,7 @@ import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
-import { warnIfFollowed } from '../../../features/git-sync/cli/follow-api.ts'
+import { warnIfFollowed } from '../../../features/follow/cli/follow-api.ts'
 import { removeStack } from '../../stack/remove-stack.ts'
 import { listPreviews } from '../../../features/previews/cli/preview-api.ts'
 

@@ -23,7 +23,7 @@ export const SYSTEM_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['system status', 'status'],
-    summary: 'List current problems, each with its cause and remedy',
+    summary: 'List current troubles, each with its cause and remedy',
     load: async () => (await import('./status.ts')).STATUS,
   },
   {

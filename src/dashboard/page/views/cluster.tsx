@@ -8,7 +8,7 @@ import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Gauge, Heading, More, Panel, FetchError } from '../components.tsx'
-import { ProblemDetails, ProblemList, Prose } from '../trouble-list.tsx'
+import { TroubleDetails, TroubleLines, Prose } from '../trouble-list.tsx'
 import { NodeMap } from './node-map.tsx'
 import { Rollout } from './rollout.tsx'
 
@@ -17,19 +17,20 @@ const EVENTS_MAX = 7
 
 /** The start page: troubles, the node map, updates, load, the managers' quorum and recent events. */
 export function ClusterView(): VNode {
-  const { overview, troubles, problems, isStale, state, feed } = useDashboard()
+  const { overview, troubles, troubleGroups, isStale, state, feed } = useDashboard()
   useLoad(['node:*'], ['cluster'])
   const services = [...overview.services.values()]
   const total = (field: 'running' | 'wanted'): number => services.reduce((sum, service) => sum + service[field], 0)
   // A service that is in the list of troubles gets no separate update card.
-  const listed = new Set(problems.map(({ key }) => key))
+  const listed = new Set(troubleGroups.map(({ key }) => key))
   const updates = services.filter(({ service }) => isUpdating(service) && !listed.has(service.id))
   const isUnknown = isStale || troubles.error !== undefined
-  const checked = troubles.value?.Incomplete ? 'No problems found so far' : 'Nothing needs attention'
+  const checked = troubles.value?.Incomplete ? 'No troubles found so far' : 'Nothing needs attention'
   const calm = isUnknown ? 'The present state is unknown' : troubles.value ? checked : 'Cluster'
   const backupNote = troubles.value?.Cluster?.BackupNote
-  const outage = outageHeadline(problems)
-  const title = problems.length === 0 ? calm : `${counted(problems.length, 'thing needs', 'things need')} attention`
+  const outage = outageHeadline(troubleGroups)
+  const title =
+    troubleGroups.length === 0 ? calm : `${counted(troubleGroups.length, 'thing needs', 'things need')} attention`
   const text =
     `${isStale ? 'Last known: ' : ''}${total('running').toLocaleString('en')} of ${counted(total('wanted'), 'task')} ` +
     `running on ${counted(overview.nodes.size, 'node')}.` +
@@ -40,9 +41,9 @@ export function ClusterView(): VNode {
         <Find />
       </Heading>
       {feed.outage === undefined && <FetchError what="The troubles" error={troubles.error} />}
-      <ProblemList
-        lines={problems.map(problem => (
-          <ProblemDetails key={problem.key} problem={problem} />
+      <TroubleLines
+        lines={troubleGroups.map(group => (
+          <TroubleDetails key={group.key} group={group} />
         ))}
       />
       <More count={troubles.value?.Omitted ?? 0} />

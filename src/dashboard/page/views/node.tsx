@@ -5,7 +5,7 @@ import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
 import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../components.tsx'
-import { OwnProblems } from '../trouble-list.tsx'
+import { OwnTroubles } from '../trouble-list.tsx'
 import { NodeTags } from './node-map.tsx'
 
 const ROWS_MAX = 200
@@ -50,7 +50,7 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
         <Availability node={node} slots={slots} />
         <RemoveNode node={node} />
       </Heading>
-      <OwnProblems id={node.id} />
+      <OwnTroubles id={node.id} />
       <div class="columns">
         <div>
           {isDown && <LostTasks summary={summary} />}

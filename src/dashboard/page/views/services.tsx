@@ -6,19 +6,19 @@ import { linkTo, useDashboard, useLoad, useHasRole } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Heading, HealthTag, Meter, Panel, Table } from '../components.tsx'
 import { Scale } from '../service-actions.tsx'
-import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
+import { FollowLine, useFollows } from '../../../features/follow/page.tsx'
 import { useAddresses } from '../../../features/ingress/page.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']
 
 /** Lists all services by stack, with their task counts, images and load. */
 export function ServicesView(): VNode {
-  const { overview, problems } = useDashboard()
+  const { overview, troubleGroups } = useDashboard()
   const mayDeploy = useHasRole('admin')
   useLoad(['service:*'], [])
   const addressesOf = useAddresses()
   const follows = useFollows()
-  const unhealthy = problems.flatMap(({ summary }) => summary ?? [])
+  const unhealthy = troubleGroups.flatMap(({ summary }) => summary ?? [])
   // The worst services come first, and so do their stacks.
   const services = [...new Set([...unhealthy, ...overview.services.values()])]
   const byName = [...services.map(({ service }) => service.stack), ...follows.map(({ Stack }) => Stack)].sort()

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { StackBackups } from '../../../features/cluster-backups/page.tsx'
-import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
+import { FollowLine, useFollows } from '../../../features/follow/page.tsx'
 import { Addresses, useAddresses } from '../../../features/ingress/page.tsx'
 import { deploymentsOf } from '../../model/deployments.ts'
 import { shortName } from '../../model/overview.ts'
@@ -9,7 +9,7 @@ import { counted } from '../../model/format.ts'
 import { linkTo, useDashboard, useHasRole, useLoad, usePoll } from '../dashboard.ts'
 import { hasDraft } from '../drafts.ts'
 import { FetchError, Heading, HealthTag, Missing, Panel, Table } from '../components.tsx'
-import { ProblemDetails, ProblemList } from '../trouble-list.tsx'
+import { TroubleDetails, TroubleLines } from '../trouble-list.tsx'
 import { RemoveStack, RollBackStack } from '../stack-actions.tsx'
 import { Deployments } from './deployments.tsx'
 import { logsLink } from './logs.tsx'
@@ -56,7 +56,7 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
         <RemoveStack stack={stack} follow={follow} />
       </Heading>
       <FetchError what="The deployments" error={error} />
-      <StackProblems stack={stack} />
+      <StackTroubles stack={stack} />
       <Panel title="Services">
         <FollowLine follow={follow} />
         <ServiceTable stack={name} services={services} addressesOf={addressesOf} />
@@ -73,16 +73,16 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
 }
 
 /** The troubles of the stack itself and of its services. */
-function StackProblems({ stack: { name } }: { readonly stack: StackSummary }): VNode {
-  const own = useDashboard().problems.filter(
+function StackTroubles({ stack: { name } }: { readonly stack: StackSummary }): VNode {
+  const own = useDashboard().troubleGroups.filter(
     ({ summary, troubles }) =>
       summary?.service.stack === name ||
       troubles.some(({ Subject }) => Subject.Type === 'stack' && Subject.Name === name),
   )
   return (
-    <ProblemList
-      lines={own.map(problem => (
-        <ProblemDetails key={problem.key} problem={problem} isOnOwnPage={problem.summary ? undefined : true} />
+    <TroubleLines
+      lines={own.map(group => (
+        <TroubleDetails key={group.key} group={group} isOnOwnPage={group.summary ? undefined : true} />
       ))}
     />
   )

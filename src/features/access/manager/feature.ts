@@ -25,7 +25,7 @@ export const ACCESS: ManagerFeature = {
     ...TRUST.list(view).map(({ value }) => ({ who: `the trust ${value.name}`, stacks: value.stacks })),
   ],
   kinds: ACCESS_KINDS,
-  findProblems: scene => [...expiringTokens(scene), ...restoredCredentials(scene)],
+  findTroubles: context => [...expiringTokens(context), ...restoredCredentials(context)],
   rpcs: deps => [
     unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => readAccessState(deps.store.view())),
     unaryRpc(ACCESS_RPC.change, MANAGER_WRITE, (request, context) =>

@@ -50,8 +50,8 @@ function pruneAfterChannelChange(tx: StoreTx): void {
   for (const { name } of ALERT.list(tx)) if (name !== OUTAGE_ALERT_RECORD_NAME) ALERT.remove(tx, name)
 }
 
-/** Reports each failing alert channel as a problem, so that the other channels are notified. */
-export function findChannelProblems({ view }: DetectionContext): readonly Finding[] {
+/** Reports each failing alert channel as a trouble, so that the other channels are notified. */
+export function channelFindings({ view }: DetectionContext): readonly Finding[] {
   return failingChannels(view).map(({ name, sinceMs, error }) => ({
     kind: 'channel-failing',
     key: name,

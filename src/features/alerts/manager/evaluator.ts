@@ -24,7 +24,7 @@ const LINE_LENGTH_MAX = 300
 const LOG_FETCH_TIMEOUT_MS = 3_000
 
 /**
- * Periodically turns the cluster's problems into alerts and queued messages, both in one transaction. Writes nothing
+ * Periodically turns the cluster's troubles into alerts and queued messages, both in one transaction. Writes nothing
  * while no channel is configured.
  */
 export class AlertEvaluator implements LeaderService {

@@ -4,7 +4,7 @@ import type { AlertState, ListAlertsResponse } from '../../../api/generated/aler
 import { ALERTS_RPC } from '../../../api/generated/methods.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
 import { createId } from '../../../base/ids.ts'
-import { findChannelProblems, getChannel, putChannel, removeChannel } from './channels.ts'
+import { channelFindings, getChannel, putChannel, removeChannel } from './channels.ts'
 import { DeliveryWorkers, trySend, type SendAlert, type SenderDeps } from './delivery.ts'
 import { AlertEvaluator } from './evaluator.ts'
 import { activeMutes, isMuted, MUTE, putMute, removeMute } from './mutes.ts'
@@ -21,11 +21,11 @@ interface AlertLeaderServices extends FeatureWork {
   readonly dispatcher: DeliveryWorkers
 }
 
-/** The manager side of alerts: evaluates the cluster's problems and notifies the configured channels. */
+/** The manager side of alerts: evaluates the cluster's troubles and notifies the configured channels. */
 export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertLeaderServices> {
   return {
     name: 'alerts',
-    findProblems: findChannelProblems,
+    findTroubles: channelFindings,
     kinds: [ALERT, CHANNEL, HISTORY, MESSAGE, MUTE],
     lead: deps => {
       const dispatcher = new DeliveryWorkers({ ...deps, sendAlert })

@@ -6,7 +6,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { muteMatches } from '../model.ts'
 
 const MUTES_MAX = 100
-/** Maximum duration of a mute. A permanent mute would be forgotten, along with the problem that it hides. */
+/** Maximum duration of a mute. A permanent mute would be forgotten, along with the trouble that it hides. */
 const MUTE_SECONDS_MAX = 90 * 86_400
 
 export const MUTE = resourceKind({ type: 'alert-mute', message: 'AlertMute', countMax: MUTES_MAX, bytesMax: 2048 })

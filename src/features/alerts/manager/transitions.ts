@@ -1,4 +1,4 @@
-/** The alert state machine: compares the current problems with the stored alerts to decide what fires or resolves. */
+/** The alert state machine: compares the current troubles with the stored alerts to decide what fires or resolves. */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 import type { Draft } from '../../../api/codec/codec.ts'
@@ -11,7 +11,7 @@ import type { Notification } from '../model.ts'
 import { activeMutes, isMuted } from './mutes.ts'
 
 const ALERTS_MAX = 1_000
-/** How long a problem must stay absent before its alert is resolved. */
+/** How long a trouble must stay absent before its alert is resolved. */
 const RESOLVE_DELAY_MS = 10_000
 /** The resolve delay of a flapping alert, which grows each time the alert fires again. */
 const FLAPPING_RESOLVE_DELAY = { baseMs: 10 * 60_000, maxMs: 2 * 3_600_000 }
@@ -41,9 +41,9 @@ export function isNotificationDue({ sinceMs, tellAfterMs }: Trouble, nowMs: numb
 }
 
 /**
- * Computes the changes that bring the stored alerts in line with the problem list. Once they are applied, another call
+ * Computes the changes that bring the stored alerts in line with the trouble list. Once they are applied, another call
  * with the same time returns none.
- * @param isFound whether a problem is detected, even if not listed yet. A new leader lists a problem that it did not
+ * @param isFound whether a trouble is detected, even if not listed yet. A new leader lists a trouble that it did not
  * inherit only after a grace period, and must not resolve its alert in the meantime.
  */
 export function computeTransitions(
@@ -71,7 +71,7 @@ export function computeTransitions(
   for (const [id = '', { name, value }] of byId) {
     if (value.closedMs > 0) {
       if (room < 0 || nowMs >= value.closedMs + FLAP_WINDOW_MS) transitions.push({ name })
-    } else if (explained.has(id) || isFound(id) || isGitSyncStillFailing(value, list)) {
+    } else if (explained.has(id) || isFound(id) || isFollowStillFailing(value, list)) {
       if (value.goneSinceMs > 0) transitions.push({ name, alert: { ...value, goneSinceMs: 0 } })
     } else if (isComplete) {
       const transition = transitionWhenAbsent(view, value, nowMs)
@@ -82,10 +82,10 @@ export function computeTransitions(
 }
 
 /**
- * Whether a stack's git sync still fails. Each failed commit has its own alert, which another failed commit must not
+ * Whether a followed stack still fails. Each failed commit has its own alert, which another failed commit must not
  * resolve.
  */
-function isGitSyncStillFailing({ trouble }: Alert, { troubles }: TroubleList): boolean {
+function isFollowStillFailing({ trouble }: Alert, { troubles }: TroubleList): boolean {
   return (
     trouble?.kind === 'sync-failed' &&
     troubles.some(({ kind, subject }) => kind === trouble.kind && subject?.id === trouble.subject?.id)
@@ -120,7 +120,7 @@ function transitionWhenPresent(
     return known.goneSinceMs > 0 ? { alert: { ...known, goneSinceMs: 0 } } : undefined
   }
   if (!isNotificationDue(trouble, nowMs)) return undefined
-  // A mute discards minor events. Lasting problems and data loss are sent when the mute ends.
+  // A mute discards minor events. Lasting troubles and data loss are sent when the mute ends.
   const isMinorEvent = trouble.isEvent && trouble.severity !== 'critical'
   if (isMuted(trouble, mutes))
     return isMinorEvent ? { alert: { trouble: withoutCausedTroubleIds(trouble) } } : undefined
@@ -155,7 +155,7 @@ export function resolutionOf(trouble: Trouble, endedMs: number, cause = ''): Not
   return { change: 'resolved', trouble: ended, endedMs, isFlapping: false, logLines: [] }
 }
 
-/** Drops the ids of the problems that this problem causes. For a lost node there may be thousands. */
+/** Drops the ids of the troubles that this trouble causes. For a lost node there may be thousands. */
 function withoutCausedTroubleIds(trouble: Trouble): Trouble {
   return { ...trouble, explains: [] }
 }

@@ -55,8 +55,8 @@ export function clusterBackups(): ManagerFeature<BackupWork> {
     kinds: [PLAN, RESULTS, RUN],
     checkSpec: (_view, spec) => checkLabels(spec.annotations?.labels ?? {}),
     specWarnings: coverageWarnings,
-    findProblems: scene => [...clusterBackupFindings(scene), ...restoreFindings(scene)],
-    adjustProblems: (_scene, findings) => withoutTests(findings),
+    findTroubles: context => [...clusterBackupFindings(context), ...restoreFindings(context)],
+    adjustTroubles: (_context, findings) => withoutTests(findings),
     protectionNote,
     lead: deps => {
       const runner = new BackupRunner(deps, link)

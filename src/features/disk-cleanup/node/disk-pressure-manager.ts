@@ -27,7 +27,7 @@ export interface CleanupRequest {
   readonly targetPercent: number
   /** Build cache that was used after this time is kept. */
   readonly cacheUnusedSinceMs: number
-  /** Whether irreplaceable data may be deleted too: retained logs, and earlier versions of pushed images. */
+  /** Whether irreplaceable data may be deleted too: kept logs, and earlier versions of pushed images. */
   readonly deletesIrreplaceable: boolean
   readonly measure: () => Promise<DiskUse>
 }

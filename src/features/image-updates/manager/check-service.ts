@@ -22,7 +22,7 @@ import type { RegistryCache } from './registry-lookups.ts'
 
 /** Maximum age of the tag lookup on which an update is based, because the image may have been withdrawn since. */
 const LOOKUP_AGE_MAX_MS = 60_000
-const CLUSTER_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
+const PUSHED_IMAGE_PROBLEM = 'The image was built in the cluster or pushed to it, so it is not taken from a registry.'
 const MINUTE_MS = 60_000
 const CRON_SCHEDULE_PATTERN = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/
 
@@ -69,7 +69,7 @@ async function refreshWatch(
   const known = imageWatchOf(view, service, policy, nowMs)
   // Never look up an image built in or pushed to the cluster: Docker Hub may have a stranger's image of that name.
   if (imagesOf(view).some(({ repository }) => repository === policy.image.repository))
-    return { watch: withProblem({ ...known, offered: [] }, CLUSTER_IMAGE_PROBLEM, nowMs), ageMs: 0 }
+    return { watch: withProblem({ ...known, offered: [] }, PUSHED_IMAGE_PROBLEM, nowMs), ageMs: 0 }
   const registryAuth = service.spec?.task?.container?.registryAuth ?? ''
   let oldestMs = startMs
   const query = async (topic: RegistryTopic, reference: string) => {

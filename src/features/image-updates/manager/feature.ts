@@ -8,7 +8,7 @@ import { untilAborted } from '../../../base/async/abort.ts'
 import { checkImagePolicy, managerDowngradeWarnings, keepUpdatedImage } from './admission.ts'
 import { nextUpdateOf } from './check-service.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { findImageUpdateProblems, withSkippedImageNotes } from './findings.ts'
+import { imageUpdateFindings, withSkippedImageNotes } from './findings.ts'
 import { IMAGE_WATCH, imageWatchOf } from './records.ts'
 import { RegistryRelay } from './registry-lookups.ts'
 
@@ -23,8 +23,8 @@ export const IMAGE_UPDATES: ManagerFeature<LeaderWork> = {
   checkSpec: checkImagePolicy,
   specWarnings: managerDowngradeWarnings,
   adjustSpec: keepUpdatedImage,
-  findProblems: findImageUpdateProblems,
-  adjustProblems: withSkippedImageNotes,
+  findTroubles: imageUpdateFindings,
+  adjustTroubles: withSkippedImageNotes,
   kinds: [IMAGE_WATCH],
   lead: deps => {
     const relay = new RegistryRelay(deps.clock)

@@ -28,7 +28,7 @@ interface WatchedService {
 }
 
 /** Reports newer images of notify-only services, and stuck updates. Services with the same problem share a report. */
-export function findImageUpdateProblems({ view, nowMs }: DetectionContext): readonly Finding[] {
+export function imageUpdateFindings({ view, nowMs }: DetectionContext): readonly Finding[] {
   const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
     const service = view.get('service', name)
     const policy = imagePolicyOf(service?.spec)
@@ -43,12 +43,14 @@ export function findImageUpdateProblems({ view, nowMs }: DetectionContext): read
 }
 
 /** Adds to the report of a rollback that the failed image is skipped from now on. */
-export function withSkippedImageNotes(scene: DetectionContext, findings: readonly Finding[]): readonly Finding[] {
+export function withSkippedImageNotes(context: DetectionContext, findings: readonly Finding[]): readonly Finding[] {
   return findings.map(finding => {
     const { kind, subject, cause, sinceMs = 0 } = finding
     const service =
-      kind === 'rolled-back' && !cause.includes(SKIPPED_IMAGE_TEXT) ? scene.view.get('service', subject.id) : undefined
-    return service === undefined ? finding : { ...finding, cause: cause + skippedImageNote(scene, service, sinceMs) }
+      kind === 'rolled-back' && !cause.includes(SKIPPED_IMAGE_TEXT)
+        ? context.view.get('service', subject.id)
+        : undefined
+    return service === undefined ? finding : { ...finding, cause: cause + skippedImageNote(context, service, sinceMs) }
   })
 }
 

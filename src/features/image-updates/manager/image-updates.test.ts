@@ -12,7 +12,7 @@ import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
 import { managerFeatures } from '../../manager.ts'
 import { ImageWatcher } from './image-watcher.ts'
-import { findImageUpdateProblems } from './findings.ts'
+import { imageUpdateFindings } from './findings.ts'
 import { IMAGE_WATCH } from './records.ts'
 import type { QueryRegistry } from './registry-lookups.ts'
 
@@ -83,7 +83,7 @@ async function createWorld() {
       for (let left = hours * HOUR_MS; left > 0; left -= HOUR_MS / 4) await clock.advance(HOUR_MS / 4)
       return imageOf(store.view().findByName('service', 's_0')?.spec).replace(/app:(.*)@.*(.)$/, '$1 $2')
     },
-    troubles: () => findImageUpdateProblems({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
+    troubles: () => imageUpdateFindings({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
     changeLeader: async () => {
       await watcher[Symbol.asyncDispose]()
       watcher = lead()

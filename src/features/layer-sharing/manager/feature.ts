@@ -25,7 +25,7 @@ const PORT_MAX = 65_535
 export const LAYER_SHARING: ManagerFeature<FeatureWork & { readonly index: BlobIndex; readonly broker: ImageBroker }> =
   {
     name: 'layer-sharing',
-    findProblems: expiredLogins,
+    findTroubles: expiredLogins,
     lead: deps => {
       const broker = new ImageBroker(deps)
       return { index: new BlobIndex(), broker, services: [broker] }

@@ -37,7 +37,7 @@ export const PREVIEWS: ManagerFeature = {
   adjustStack: confinePreview,
   onStackRemove: markPreviewForRemoval,
   ownsImage,
-  adjustProblems: ({ view }, findings, routes) => withoutPreviewProblems(view, routes, findings),
+  adjustTroubles: ({ view }, findings, routes) => withoutPreviewFindings(view, routes, findings),
   kinds: [PREVIEW_RECORD],
   lead: deps => ({ services: [new PreviewReaper(deps)] }),
   rpcs: ({ store, clock, random }) => [
@@ -105,9 +105,9 @@ function checkCanCreate(view: StoreView, stack: string): void {
 }
 
 /**
- * Filters out the problems of previews. Previews fail routinely and their CI job reports that, so nobody is alerted.
+ * Filters out the troubles of previews. Previews fail routinely and their CI job reports that, so nobody is alerted.
  */
-function withoutPreviewProblems(
+function withoutPreviewFindings(
   view: StoreView,
   routes: ServiceRoutes,
   findings: readonly Finding[],

@@ -27,7 +27,7 @@ interface VolumeLeaderServices extends FeatureWork {
 export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
   name: 'volumes',
   adjustSpec: (spec, current) => withAdoptedPlacement(spec, current?.spec),
-  findProblems: sharedDatabaseFindings,
+  findTroubles: sharedDatabaseFindings,
   rpcs: (_deps, work) => [
     ...volumeRpcs(
       () => work().volumes,

@@ -15,10 +15,10 @@ import {
   FetchError,
   When,
 } from '../../../dashboard/page/components.tsx'
-import { OwnProblems, ProblemList, Prose } from '../../../dashboard/page/trouble-list.tsx'
+import { OwnTroubles, TroubleLines, Prose } from '../../../dashboard/page/trouble-list.tsx'
 import { request } from '../../../dashboard/page/session.ts'
 import type { BackupJson } from '../model.ts'
-import { NextBackup, useVolumes, VolumeProblem, VolumeTags } from './volumes.tsx'
+import { NextBackup, useVolumes, VolumeWarnings, VolumeTags } from './volumes.tsx'
 
 const BACKUPS_MAX = 100
 /** Length of restic's short snapshot ids. */
@@ -31,7 +31,7 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
   const summary = summaries.find(({ volume }) => volume.ID === name || volume.Name === name)
   if (list === undefined) return <FetchError what="The volume" error={error} />
   if (summary === undefined) return <Missing what={`volume ${name}`} />
-  const { volume, backup, problems, troubles } = summary
+  const { volume, backup, warnings, troubles } = summary
   const backUp = (): void =>
     void request(session, 'POST', `/shoal/volumes/${encodeURIComponent(volume.Name)}/backup`, {
       From: volume.Node,
@@ -62,8 +62,8 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
         {backup?.Secret && <Button onClick={backUp}>Back up now</Button>}
       </Heading>
       <FetchError what="The volume" error={error} />
-      <OwnProblems id={volume.ID} />
-      {problems.length > 0 && <ProblemList lines={[<VolumeProblem summary={summary} isOpen />]} />}
+      <OwnTroubles id={volume.ID} />
+      {warnings.length > 0 && <TroubleLines lines={[<VolumeWarnings summary={summary} isOpen />]} />}
       <div class="columns">
         <div>
           <Copies volume={volume} />

@@ -16,9 +16,9 @@ import {
 } from '../../../dashboard/page/components.tsx'
 import {
   CauseAndRemedy,
-  ProblemDetails,
-  ProblemLine,
-  ProblemList,
+  TroubleDetails,
+  TroubleLine,
+  TroubleLines,
   Prose,
 } from '../../../dashboard/page/trouble-list.tsx'
 
@@ -63,7 +63,7 @@ export function VolumesView(): VNode {
         />
       </Heading>
       <FetchError what="The volumes" error={error} />
-      {list && <Problems list={list} summaries={summaries} />}
+      {list && <VolumeTroubles list={list} summaries={summaries} />}
       {list && (
         <Panel title="Volumes of services">
           {shown.length === 0 ? (
@@ -87,51 +87,51 @@ export function VolumesView(): VNode {
   )
 }
 
-function Problems({ list, summaries }: { readonly list: StickyVolumeList } & Pick<Volumes, 'summaries'>): VNode {
-  const { problems } = useDashboard()
+function VolumeTroubles({ list, summaries }: { readonly list: StickyVolumeList } & Pick<Volumes, 'summaries'>): VNode {
+  const { troubleGroups } = useDashboard()
   const lines = [
     ...(list.Undecided ?? []).map(({ Name, Problem }) => (
-      <ProblemLine key={`undecided ${Name}`} title={Name} isSevere reason={firstSentence(Problem)}>
+      <TroubleLine key={`undecided ${Name}`} title={Name} isSevere reason={firstSentence(Problem)}>
         <Prose text={Problem} />
-      </ProblemLine>
+      </TroubleLine>
     )),
     ...summaries.flatMap(summary => {
-      const listed = problems.filter(({ troubles }) => troubles[0]?.Subject.ID === summary.volume.ID)
-      if (listed.length > 0) return listed.map(problem => <ProblemDetails key={problem.key} problem={problem} />)
-      return summary.problems.length > 0 ? [<VolumeProblem key={summary.volume.ID} summary={summary} />] : []
+      const listed = troubleGroups.filter(({ troubles }) => troubles[0]?.Subject.ID === summary.volume.ID)
+      if (listed.length > 0) return listed.map(group => <TroubleDetails key={group.key} group={group} />)
+      return summary.warnings.length > 0 ? [<VolumeWarnings key={summary.volume.ID} summary={summary} />] : []
     }),
     ...list.Loose.map(({ Name, Service }) => {
       const cause = `Service ${Service} would start with an empty volume on another node`
       return (
-        <ProblemLine key={`${Service} ${Name}`} title={Name} isSevere={false} reason={cause}>
+        <TroubleLine key={`${Service} ${Name}`} title={Name} isSevere={false} reason={cause}>
           <CauseAndRemedy cause={cause} remedy={`"shoal volume follow ${Service}" keeps it with its data`} />
-        </ProblemLine>
+        </TroubleLine>
       )
     }),
   ]
-  return <ProblemList lines={lines} />
+  return <TroubleLines lines={lines} />
 }
 
-/** Shows the problems reported in a volume's status. */
-export function VolumeProblem({
+/** Shows the warnings reported in a volume's status. */
+export function VolumeWarnings({
   summary,
   isOpen,
 }: {
   readonly summary: VolumeSummary
   readonly isOpen?: boolean
 }): VNode {
-  const { volume, problems, level } = summary
+  const { volume, warnings, level } = summary
   return (
-    <ProblemLine
+    <TroubleLine
       title={`${volume.Name} on ${volume.Node}`}
       isSevere={level === 'severe'}
-      reason={firstSentence(problems[0] ?? '')}
+      reason={firstSentence(warnings[0] ?? '')}
       isOpen={isOpen}
     >
-      {problems.map(text => (
+      {warnings.map(text => (
         <Prose text={text} />
       ))}
-    </ProblemLine>
+    </TroubleLine>
   )
 }
 

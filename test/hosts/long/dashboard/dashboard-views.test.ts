@@ -245,6 +245,6 @@ test('a full disk shows on the page of its node, whose load is still served', as
   await visitor.sees(/24h ago\s+highest \d+ %/)
   await assertSound('disk')
   await visitor.press(/^Cluster/)
-  await visitor.sees(/disk/, '.problems')
+  await visitor.sees(/disk/, '.troubles')
   await assertSound('cluster')
 })

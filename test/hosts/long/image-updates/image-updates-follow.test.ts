@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { DebianRegistry, hasRegistry } from '../../../support/debian-registry.ts'
 import { eventually } from '../../../support/until.ts'
-import { FollowLab, LIMIT_MS, REGISTRY, sleeperFile } from '../git-sync/follow/follow-lab.ts'
+import { FollowLab, LIMIT_MS, REGISTRY, sleeperFile } from '../follow/follow/follow-lab.ts'
 
 const skip = hasRegistry() ? false : 'needs docker-registry and skopeo (deploy/setup/install.sh test)'
 

@@ -1,5 +1,5 @@
 /** Stacks that follow a git repository, and `shoal up`. The commands of the other features are the manual changes. */
-import { FOLLOWED_STACK } from '../../../../src/features/git-sync/manager/records.ts'
+import { FOLLOWED_STACK } from '../../../../src/features/follow/manager/records.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
@@ -31,7 +31,7 @@ interface Push {
 export const FOLLOW: WorldFeature<FollowObserver> = {
   name: 'follow',
   share: 0.35,
-  covers: ['git-sync'],
+  covers: ['follow'],
   actions: [
     pushOf('git push', 24, drawFile),
     pushOf('git push of a policy for images', 16, drawOtherPolicy),

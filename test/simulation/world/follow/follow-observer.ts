@@ -1,17 +1,17 @@
-import { FOLLOWED_STACK } from '../../../../src/features/git-sync/manager/records.ts'
+import { FOLLOWED_STACK } from '../../../../src/features/follow/manager/records.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { FOLLOWS_RPC, TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
-import type { FollowState } from '../../../../src/features/git-sync/model/json.ts'
+import type { FollowState } from '../../../../src/features/follow/model/json.ts'
 import {
   driftStatus,
   failureStatus,
   unreachableRepoStatus,
   summarizeStatus,
-} from '../../../../src/features/git-sync/model/status.ts'
+} from '../../../../src/features/follow/model/status.ts'
 import type { FollowedStack } from '../../../../src/api/generated/follow.ts'
 import type { StackRevision } from '../../../../src/api/generated/objects.ts'
 import { AFTER_FAILURE } from '../../../../src/api/swarm/stack.ts'
-import { followToJson } from '../../../../src/features/git-sync/api/feature.ts'
+import { followToJson } from '../../../../src/features/follow/api/feature.ts'
 import type { Commit, Observer } from '../feature.ts'
 import type { Daemon } from '../host.ts'
 import { ALERTS } from '../status/feature.ts'

@@ -5,13 +5,13 @@ export const FOLLOW_PLANTS: readonly Plant[] = [
     name: 'compose-file-gone',
     what: 'a commit without the Compose file deploys the bare Dockerfile over the stack',
     invariant: 'FollowsGit',
-    edits: [{ file: 'src/features/git-sync/cli/sync-result.ts', from: 'files.length === 0 ||', to: 'true ||' }],
+    edits: [{ file: 'src/features/follow/cli/sync-result.ts', from: 'files.length === 0 ||', to: 'true ||' }],
   },
   {
     name: 'other-folder-undoes-rollback',
     what: 'each new commit counts as a change of the stack, also one in another folder',
     invariant: 'FollowsGit',
-    edits: [{ file: 'src/features/git-sync/manager/sync-runs.ts', from: '(result?.digests ?? [])', to: '[]' }],
+    edits: [{ file: 'src/features/follow/manager/sync-runs.ts', from: '(result?.digests ?? [])', to: '[]' }],
   },
   {
     name: 'updates-off-keeps-image',

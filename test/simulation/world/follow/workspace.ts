@@ -1,6 +1,6 @@
 /** The daemon's followers, with a modelled repository in place of git, and `shoal up` without its sandbox. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import type { DeployRequest } from '../../../../src/features/git-sync/model/deploy-request.ts'
+import type { DeployRequest } from '../../../../src/features/follow/model/deploy-request.ts'
 import type { SyncResult } from '../../../../src/api/generated/follow.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcClient } from '../../../../src/base/rpc.ts'
@@ -10,13 +10,13 @@ import {
   missingImageFailure,
   successfulSyncResult,
   unchangedResult,
-} from '../../../../src/features/git-sync/cli/sync-result.ts'
+} from '../../../../src/features/follow/cli/sync-result.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
 import { connectionLost, isOutage } from '../../../../src/cli/up/connection.ts'
 import { createControlBackend } from '../../../../src/daemon/api/control-client.ts'
-import { runSyncJobs, type SyncJobDeps } from '../../../../src/features/git-sync/node/feature.ts'
-import { GitSyncer, type SyncPrograms } from '../../../../src/features/git-sync/node/stack-follower.ts'
-import type { Head } from '../../../../src/features/git-sync/node/resolve-ref.ts'
+import { runSyncJobs, type SyncJobDeps } from '../../../../src/features/follow/node/feature.ts'
+import { StackFollower, type SyncPrograms } from '../../../../src/features/follow/node/stack-follower.ts'
+import type { Head } from '../../../../src/features/follow/node/resolve-ref.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import { commitToJson } from '../../../../src/http/convert/stack.ts'
 import { sha256Hex } from '../../../../src/system/sha256.ts'
@@ -39,7 +39,11 @@ export function startFollowers(daemon: Daemon, repository: Repository): void {
   const manager = daemon.dialer.dial(daemon.host.manager.localAddress)
   const parts = { ...daemon, repository, manager }
   const follow: SyncJobDeps['follow'] = async (job, shared) =>
-    new GitSyncer(job, { checkout: checkoutOf(parts), deploy: (order, signal) => deploy(parts, order, signal) }, shared)
+    new StackFollower(
+      job,
+      { checkout: checkoutOf(parts), deploy: (order, signal) => deploy(parts, order, signal) },
+      shared,
+    )
   void runSyncJobs({ ...daemon, manager: () => manager, follow }, new AbortController().signal)
 }
 
@@ -67,7 +71,7 @@ function checkoutOf({ world, clock, repository }: Parts): SyncPrograms['checkout
   }
 }
 
-/** Takes the steps of src/features/git-sync/cli/deploy-checkout.ts. */
+/** Takes the steps of src/features/follow/cli/deploy-checkout.ts. */
 async function deploy(parts: Parts, order: Omit<DeployRequest, 'tree'>, signal: AbortSignal): Promise<SyncResult> {
   const { world, clock, repository, manager } = parts
   const { stack, source, commit } = order

@@ -16,7 +16,7 @@ type Maker = 'a user' | 'a build' | "a deployer's build"
 export const PUSHED_IMAGES: WorldFeature<CatalogObserver> = {
   name: 'pushed images',
   share: 0.2,
-  covers: ['cluster-images', 'disk-cleanup'],
+  covers: ['pushed-images', 'disk-cleanup'],
   actions: [
     action<{ readonly service: string; readonly version: number; readonly by: Maker; readonly isBad: boolean }>({
       kind: 'machine push',

@@ -1,9 +1,0 @@
-import type { Entry } from '../../../cli/command/command.ts'
-
-export const LOG_RETENTION_ENTRIES: readonly Entry[] = [
-  {
-    names: ['service purge-logs'],
-    summary: 'Delete the logs of services on all nodes, also of removed services',
-    load: async () => (await import('./purge-logs.ts')).SERVICE_PURGE_LOGS,
-  },
-]
