@@ -53,6 +53,6 @@ test('features import the core and models, and the core imports only the lists',
 })
 
 test('the layers also apply to imports on demand', () => {
-  const text = "await import('../features/access/node/team-access.ts')"
+  const text = 'await import("../features/access/node/team-access.ts")'
   assert.equal(tidy([{ path: 'src/daemon/daemon.ts', text }]).length, 1)
 })

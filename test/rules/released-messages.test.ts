@@ -22,7 +22,7 @@ const MESSAGES: Readonly<Record<string, readonly string[]>> = {
   'manager/scheduler': ['no suitable node'],
   'manager/stack': ['no longer holds', 'left behind'],
   'manager/store': ['update out of sequence'],
-  'src/api/engine': ["'disk full'", "'disk nearly full'"],
+  'src/api/swarm/node-disk.ts': ["'disk full'", "'disk nearly full'"],
   'src/api/swarm': [
     'has no access to ${}',
     "' after a failure'",

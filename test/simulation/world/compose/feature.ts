@@ -82,7 +82,9 @@ export const COMPOSE: WorldFeature = {
       name: 'worker-before-migration',
       what: 'a job holds back only the services that wait for it directly',
       invariant: 'RunsOnce',
-      edits: [{ file: 'manager/start-order/start-order.ts', from: 'missing(jobsBehind(options.view, own))', to: '[]' }],
+      edits: [
+        { file: 'manager/start-order/start-order.ts', from: 'missing(transitiveJobs(options.view, own))', to: '[]' },
+      ],
     },
     {
       name: 'rollback-reruns-migration',

@@ -1,4 +1,5 @@
 /** What befalls the vault, and what its operator then does. */
+import { overwrite } from '../../../../manager/store/test-store.ts'
 import { beginIncarnation } from '../../../../manager/restored-cluster.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { BackupOrder } from '../../../../src/api/generated/cluster-backups.ts'
@@ -113,7 +114,7 @@ async function restoreState(world: World, vault: Vault): Promise<void> {
     leader?.start()
     await world.clock.sleep(HARM_MS)
     await world.write(tx => {
-      tx.update('volume', { ...saved, copies: [], copying: undefined, meta: tx.get('volume', saved.id)?.meta })
+      overwrite(tx, 'volume', { ...saved, copies: [], copying: undefined, meta: tx.get('volume', saved.id)?.meta })
       beginIncarnation(tx, world.clock.nowMs())
     })
     repository.restores++
