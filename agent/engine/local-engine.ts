@@ -125,7 +125,6 @@ export interface LocalEngine extends Engine {
   readonly runtimeNames: readonly string[]
   /** On runtimes that are too old to be used. */
   readonly runtimeWarnings: readonly string[]
-  readonly storageDriver: string
   /** Id mapping of containers (userns-remap), except those with --userns=host. */
   readonly idMapping: IdMapping | undefined
   /** AppArmor confinement of containers. */
@@ -175,7 +174,7 @@ type Parts = EngineStores & ContainerParts
 export async function createLocalEngine(options: LocalEngineOptions): Promise<LocalEngine> {
   const stores = await openStores(options)
   const parts = { ...stores, ...(await wireContainers(options, stores)) }
-  const { runtimes, runtimeNames, snapshotter, mapped, appArmor, plugins, events, table, runner } = parts
+  const { runtimes, runtimeNames, mapped, appArmor, plugins, events, table, runner } = parts
   const { volumes, images, containers, execs, networking } = parts
   const { registry, localImages, imageCleaner, buildParts, builder } = wireImages(options, parts)
   const usages = new CgroupUsages(options.kernel.cgroups)
@@ -183,7 +182,6 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     runtime: runtimes.standard,
     runtimeNames,
     runtimeWarnings: runtimes.warnings,
-    storageDriver: snapshotter.driver,
     idMapping: mapped?.ids,
     appArmor,
     plugins,
