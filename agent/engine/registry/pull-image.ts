@@ -3,6 +3,7 @@ import { parseImageConfig } from '../image/image-config.ts'
 import { referenceKey, type ImageReference } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore, StoredImage } from '../image/image-store.ts'
 import { Limiter } from '../../../src/base/async/limiter.ts'
+import { CONFIG_BYTES_MAX } from './describe-image.ts'
 import { IncomingLayer } from './incoming-layer.ts'
 import type { LayerDownloads } from './layer-downloads.ts'
 import { parseManifest, type Descriptor, type Manifest } from './manifest.ts'
@@ -11,9 +12,6 @@ import { platformText, type Platform } from '../image/platform.ts'
 import { shortDigest, type Progress } from '../image/progress.ts'
 import { RegistryRefusal } from './registry-error.ts'
 import type { FetchedManifest, RepositoryClient } from './repository-client.ts'
-
-/** Limit for configurations, which are read into memory; real ones have a few KiB. */
-const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
 /** The calls of a repository that a pull needs. */
 export type PullSource = Pick<RepositoryClient, 'path' | 'manifest' | 'manifestDigest' | 'smallBlob' | 'blob'>

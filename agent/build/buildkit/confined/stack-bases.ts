@@ -7,6 +7,7 @@ import { parseImageConfig } from '../../../engine/image/image-config.ts'
 import type { LayerStore } from '../../../engine/image/layer-store.ts'
 import { malformedImage } from '../../../engine/image/malformed-image.ts'
 import { platformText, type Platform } from '../../../engine/image/platform.ts'
+import { CONFIG_BYTES_MAX } from '../../../engine/registry/describe-image.ts'
 import { digester } from '../../../engine/registry/digest.ts'
 import { parseManifest, type Descriptor } from '../../../engine/registry/manifest.ts'
 import { platformManifest } from '../../../engine/registry/platform-manifest.ts'
@@ -14,7 +15,6 @@ import type { RepositoryClient } from '../../../engine/registry/repository-clien
 import type { BuildClient } from '../session/client-session.ts'
 import { credentialsFor } from '../session/credentials.ts'
 
-const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 const DOWNLOADS_MAX = 3
 
 /** Limit of a PerStackCache across all stacks. The least recently written entry is evicted. */

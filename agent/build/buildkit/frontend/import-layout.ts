@@ -3,6 +3,7 @@ import { sha256Digest } from '../../../../src/system/sha256.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
 import { choosePlatform, parsePlatform } from '../../../engine/image/platform.ts'
+import { CONFIG_BYTES_MAX } from '../../../engine/registry/describe-image.ts'
 import { MANIFEST_BYTES_MAX, parseManifest } from '../../../engine/registry/manifest.ts'
 import { holdResult, type ClientBuild } from '../control/client-builds.ts'
 import type { BuildClient } from '../session/client-session.ts'
@@ -10,7 +11,6 @@ import { ClientStore } from '../session/client-store.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 
 const LAYOUT = /^oci-layout:\/\/([^/:@]+)(?::[^@]*)?@(sha256:[0-9a-f]{64})$/
-const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
 export interface LayoutDeps {
   readonly client: BuildClient

@@ -7,6 +7,7 @@ import type { PolicyQuestion, SourceImageFacts, SourceRules } from '../../../../
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import { parsePlatform, platformText, type Platform } from '../../../engine/image/platform.ts'
+import { CONFIG_BYTES_MAX } from '../../../engine/registry/describe-image.ts'
 import { parseManifest } from '../../../engine/registry/manifest.ts'
 import { platformManifest } from '../../../engine/registry/platform-manifest.ts'
 import { notSupported } from '../control/option-table.ts'
@@ -18,8 +19,6 @@ import { ACTION, badPolicy, denied, isSame, readSourceRules } from './source-rul
 const IMAGE = 'docker-image://'
 /** Limit of round trips (metadata requests and conversions) with the client's verifier for one source. */
 const ROUNDS_MAX = 10
-
-const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
 export interface PolicyDeps {
   readonly rules: readonly SourceRules[]

@@ -1,6 +1,7 @@
 import { parseReference, splitRepository } from '../../../../src/api/engine/image-reference.ts'
 import { parseImageConfig } from '../../../engine/image/image-config.ts'
 import { malformedImage } from '../../../engine/image/malformed-image.ts'
+import { CONFIG_BYTES_MAX } from '../../../engine/registry/describe-image.ts'
 import { digestOf } from '../../../engine/registry/digest.ts'
 import { MANIFEST_BYTES_MAX, parseManifest, type Descriptor } from '../../../engine/registry/manifest.ts'
 import type { RepositoryClient } from '../../../engine/registry/repository-client.ts'
@@ -10,7 +11,6 @@ import type { ExportDeps } from '../export-deps.ts'
 import { stepsIn } from './cache-image.ts'
 import type { CacheSource } from './cache-options.ts'
 
-const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 /** Limit on the images of an index that are searched for steps. */
 const PLATFORMS_MAX = 32
 
