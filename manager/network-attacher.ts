@@ -13,6 +13,7 @@ import { createId } from '../src/base/ids.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { Random } from '../src/base/random.ts'
 import type { RpcContext } from '../src/base/rpc.ts'
+import { callerOf } from './feature/rpc.ts'
 import { findObject } from './store/find-object.ts'
 import type { ObjectStore, StoreCommit, StoreTx, StoreView } from './store/object-store.ts'
 
@@ -53,9 +54,7 @@ export class NetworkAttacher {
    * (deadline-exceeded)
    */
   async attach(request: AttachNetworkRequest, context: RpcContext): Promise<AttachNetworkResponse> {
-    const { identity } = context
-    if (identity === undefined)
-      throw new ShoalError('unauthenticated', 'no-certificate', 'this call needs a certificate of the cluster')
+    const nodeId = callerOf(context)
     const { store, clock, random } = this.#parts
     const taskId = createId(random)
     const end = new AbortController()
@@ -72,7 +71,7 @@ export class NetworkAttacher {
     const commits = store.watch(AbortSignal.any([context.signal, end.signal]))
     try {
       const network = await store.update(
-        tx => createAttachment(tx, { ...request, nodeId: identity.nodeId, taskId, nowMs: clock.nowMs() }),
+        tx => createAttachment(tx, { ...request, nodeId, taskId, nowMs: clock.nowMs() }),
         context.signal,
       )
       const task = await untilAllocated(commits, taskId)

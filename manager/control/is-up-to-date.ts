@@ -32,6 +32,6 @@ function withAuthOf(spec: TaskSpec, wanted: TaskSpec): TaskSpec {
   return { ...spec, container: { ...spec.container, registryAuth: wanted.container.registryAuth } }
 }
 
-function endpointOf(spec: EndpointSpec | undefined): EndpointSpec {
+export function endpointOf(spec: EndpointSpec | undefined): EndpointSpec {
   return spec ?? { mode: 'vip', ports: [] }
 }

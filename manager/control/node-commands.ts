@@ -1,10 +1,11 @@
 import { capabilityOf, withVersions } from '../../src/api/swarm/capability.ts'
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { DEFAULT_NODE_CERT_EXPIRY_MS, nodeCertExpiryMsOf } from '../../src/api/swarm/defaults.ts'
-import type { Cluster, Node, Task, TaskStatus } from '../../src/api/generated/objects.ts'
+import type { Cluster, Node } from '../../src/api/generated/objects.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { orphaned } from '../store/node-status.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { findObject } from '../store/find-object.ts'
 import { refuseOldManager } from '../store/outdated-managers.ts'
@@ -65,7 +66,9 @@ export function removeNode(
       ],
     })
   }
-  for (const task of tx.tasksOfNode(node.id)) if (isTaskLive(task)) tx.update('task', orphaned(task, options.nowMs))
+  for (const task of tx.tasksOfNode(node.id))
+    if (isTaskLive(task))
+      tx.update('task', orphaned(task, options.nowMs, 'Task belonged to a node that has been deleted'))
   tx.remove('node', node.id)
 }
 
@@ -90,17 +93,4 @@ function refuseBadDemotion(tx: StoreTx, node: Node, membership: ManagerMembershi
       "can't remove member from the raft: this would result in a loss of quorum",
     )
   }
-}
-
-function orphaned(task: Task, nowMs: number): Task {
-  const blank = { appliedBy: '', err: '', hostPorts: [], leaving: false }
-  const status: TaskStatus = {
-    ...blank,
-    ...task.status,
-    state: 'orphaned',
-    timestampMs: nowMs,
-    appliedAtMs: nowMs,
-    message: 'Task belonged to a node that has been deleted',
-  }
-  return { ...task, status }
 }

@@ -2,7 +2,7 @@ import type { ServiceStatus } from '../../src/api/generated/control.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
-import { isAtMost, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { occupiesSlot, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Task counts of `service ls`: running, desired and, for jobs, completed in the current iteration. */
@@ -24,7 +24,7 @@ export function serviceStatusOf(view: StoreView, serviceId: string): ServiceStat
         serviceId,
         runningTasks: countRunning(tasks),
         // In a start-first update a node has two tasks for a while.
-        desiredTasks: new Set(tasks.filter(isWanted).map(({ nodeId }) => nodeId)).size,
+        desiredTasks: new Set(tasks.filter(occupiesSlot).map(({ nodeId }) => nodeId)).size,
         completedTasks: 0,
       }
     case 'replicated-job':
@@ -48,7 +48,7 @@ function jobStatus(service: Service, tasks: readonly Task[]): ServiceStatus {
 
 /** The jobs of `shoal up` are replicated services that end. Docker counts no completed task of any other. */
 function countCompleted(service: Service, tasks: readonly Task[]): number {
-  if (!isComposeService(service.spec?.annotations) || tasks.some(isWanted)) return 0
+  if (!isComposeService(service.spec?.annotations) || tasks.some(occupiesSlot)) return 0
   const oldestFirst = tasks
     .filter(({ desiredState }) => desiredState !== 'remove')
     .toSorted((a, b) => (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0))
@@ -57,9 +57,5 @@ function countCompleted(service: Service, tasks: readonly Task[]): number {
 }
 
 function countRunning(tasks: readonly Task[]): number {
-  return tasks.filter(task => isWanted(task) && stateOf(task) === 'running' && task.standby !== true).length
-}
-
-function isWanted(task: Task): boolean {
-  return isAtMost(task.desiredState, 'running')
+  return tasks.filter(task => occupiesSlot(task) && stateOf(task) === 'running' && task.standby !== true).length
 }

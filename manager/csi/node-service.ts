@@ -1,8 +1,9 @@
 import { NODE_CLUSTER_VOLUMES_RPC } from '../../src/api/generated/methods.ts'
 import type { PollAssignmentsResponse } from '../../src/api/generated/cluster-volumes.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { hasCode, ShoalError } from '../../src/base/errors.ts'
-import { unaryHandler, type RpcContext, type RpcServer } from '../../src/base/rpc.ts'
+import { hasCode } from '../../src/base/errors.ts'
+import { unaryHandler, type RpcServer } from '../../src/base/rpc.ts'
+import { callerOf } from '../feature/rpc.ts'
 import type { ObjectStore, StoreChange } from '../store/object-store.ts'
 import { assignmentsOf, storeReport } from './node-assignments.ts'
 
@@ -61,10 +62,4 @@ function concerns(change: StoreChange, nodeId: string): boolean {
   if (change.kind === 'task') return change.object.nodeId === nodeId && change.object.clusterVolumes !== undefined
   if (change.kind !== 'clustervolume') return change.kind === 'secret'
   return [...change.object.publications, ...(change.old?.publications ?? [])].some(one => one.nodeId === nodeId)
-}
-
-function callerOf({ identity }: RpcContext): string {
-  if (identity === undefined)
-    throw new ShoalError('unauthenticated', 'no-certificate', 'this call needs a certificate of the cluster')
-  return identity.nodeId
 }

@@ -1,5 +1,5 @@
-import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { orphaned } from '../store/node-status.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 
@@ -32,14 +32,6 @@ export class TaskOrphaner implements Reconciler {
     const dueMs = node.downSinceMs + ORPHAN_AFTER_MS
     if (nowMs < dueMs) return { writes: [], wakeAtMs: dueMs }
     const live = view.tasksOfNode(key).filter(isTaskLive)
-    return { writes: live.map(task => ({ action: 'update', kind: 'task', object: orphaned(task, nowMs) })) }
-  }
-}
-
-function orphaned(task: Task, nowMs: number): Task {
-  const blank = { appliedBy: '', err: '', hostPorts: [], leaving: false }
-  return {
-    ...task,
-    status: { ...blank, ...task.status, state: 'orphaned', timestampMs: nowMs, appliedAtMs: nowMs, message: MESSAGE },
+    return { writes: live.map(task => ({ action: 'update', kind: 'task', object: orphaned(task, nowMs, MESSAGE) })) }
   }
 }

@@ -1,3 +1,4 @@
+import { ShoalError } from '../../src/base/errors.ts'
 import { unaryHandler, type RpcContext, type RpcHandler, type RpcMethod } from '../../src/base/rpc.ts'
 
 /** The callers that an RPC admits, and the manager that answers it. */
@@ -63,4 +64,11 @@ export function streamHandler<Req, Res>(
       return
     }
   }
+}
+
+/** The id of the calling node. @throws `no-certificate` (unauthenticated) */
+export function callerOf({ identity }: RpcContext): string {
+  if (identity === undefined)
+    throw new ShoalError('unauthenticated', 'no-certificate', 'this call needs a certificate of the cluster')
+  return identity.nodeId
 }

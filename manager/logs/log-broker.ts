@@ -8,6 +8,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
+import { callerOf } from '../feature/rpc.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
 import { RECONNECT_MS } from '../store/node-status.ts'
@@ -217,10 +218,4 @@ export class LogBroker implements AsyncDisposable {
       for (const nodeId of nodeIds) this.#ask(subscription, nodeId)
     }
   }
-}
-
-function callerOf(context: RpcContext): string {
-  if (context.identity === undefined)
-    throw new ShoalError('unauthenticated', 'no-certificate', 'this call needs a certificate of the cluster')
-  return context.identity.nodeId
 }

@@ -2,10 +2,11 @@ import { labelsForPorts } from '../../src/api/engine/port-sources.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
-import type { EndpointSpec, RestartPolicy, TaskSpec } from '../../src/api/generated/specs.ts'
+import type { RestartPolicy, TaskSpec } from '../../src/api/generated/specs.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
+import { endpointOf } from '../control/is-up-to-date.ts'
 
 /** A cache for callers that ask about many tasks, which share their templates. */
 export type PlainSpecs = Map<TaskSpec, TaskSpec>
@@ -82,8 +83,4 @@ function withSameWindow(
   if (wanted === undefined || actual === undefined || (wanted.windowNs ?? 0) !== (actual.windowNs ?? 0)) return wanted
   const { windowNs: _, ...rest } = wanted
   return { ...rest, ...(actual.windowNs !== undefined && { windowNs: actual.windowNs }) }
-}
-
-function endpointOf(spec: EndpointSpec | undefined): EndpointSpec {
-  return spec ?? { mode: 'vip', ports: [] }
 }

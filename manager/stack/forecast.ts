@@ -10,6 +10,7 @@ import { freeSlots, slotData } from '../orchestrator/slot-data.ts'
 import { groupSlots } from '../orchestrator/slots.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import { planPlacements } from '../scheduler/plan-placements.ts'
+import { hostnameIn } from '../store/cluster-volume-users.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { forecastVolumes, newVolumes, type TaskForecast } from './forecast-volumes.ts'
@@ -35,7 +36,7 @@ export function forecast(
   for (const placement of planPlacements(tx, nowMs, undefined, inventories).placements) {
     const serviceId = serviceOf.get(placement.taskId) ?? ''
     if (placement.kind === 'assign') nodeOf.set(placement.taskId, placement.nodeId)
-    if (placement.kind === 'assign') count(nodes, serviceId, hostnameOf(tx, placement.nodeId))
+    if (placement.kind === 'assign') count(nodes, serviceId, hostnameIn(tx, placement.nodeId))
     if (placement.kind === 'explain') count(problems, serviceId, placement.err)
   }
   const placed = pending.map(task => ({ ...task, nodeId: nodeOf.get(task.id) ?? '' }))
@@ -133,10 +134,6 @@ function hasNoNode(view: StoreView, serviceId: string): boolean {
 function openNodes(view: StoreView, service: Service): readonly Node[] {
   const isMet = compileConstraints(service.spec?.task?.placement?.constraints)
   return view.list('node').filter(node => isNodeOpen(node) && isMet(node))
-}
-
-function hostnameOf(view: StoreView, nodeId: string): string {
-  return view.get('node', nodeId)?.description?.hostname || nodeId
 }
 
 function count(counts: Map<string, Map<string, number>>, serviceId: string, key: string): void {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Node } from '../../src/api/generated/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 
 /**
  * Whether a change of a node can affect the tasks on it. A mere registration cannot: after an election all nodes
@@ -22,4 +22,13 @@ export const RECONNECT_POLL_MS = 100
 /** Whether the node has yet to register with the present leader, and is not down. */
 export function isReconnecting(node: Node | undefined): boolean {
   return node?.status?.state === 'unknown' || node?.status?.state === 'disconnected'
+}
+
+/** The task as it is stored once its node is given up. */
+export function orphaned(task: Task, nowMs: number, message: string): Task {
+  const blank = { appliedBy: '', err: '', hostPorts: [], leaving: false }
+  return {
+    ...task,
+    status: { ...blank, ...task.status, state: 'orphaned', timestampMs: nowMs, appliedAtMs: nowMs, message },
+  }
 }

@@ -6,6 +6,7 @@ import { poll } from '../../src/base/async/poll.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
+import { callerOf } from '../feature/rpc.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/node-status.ts'
 import { findContainer, type FoundContainer } from './find-container.ts'
@@ -99,10 +100,4 @@ function whyNotListening(node: Node | undefined): string {
   if (isReconnecting(node)) return 'it has not connected to the present leader yet'
   if (node.status?.state !== 'ready') return `it is ${node.status?.state ?? 'unknown'}`
   return 'it has no connection to the managers at the moment, or runs a version before Shoal 0.1.0'
-}
-
-function callerOf({ identity }: RpcContext): string {
-  if (identity === undefined)
-    throw new ShoalError('unauthenticated', 'no-certificate', 'this call needs a certificate of the cluster')
-  return identity.nodeId
 }
