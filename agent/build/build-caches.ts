@@ -1,7 +1,8 @@
 import { statfs } from 'node:fs/promises'
 import type { BuildCacheRecord } from '../../src/api/engine/build-request.ts'
-import { untilMs, type Filters } from '../../src/api/engine/filters.ts'
+import { untilMs } from '../../src/api/engine/filters.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import type { BuildPruneOptions } from '../engine/engine.ts'
 import { checkFilters } from '../engine/filters.ts'
 import type { CacheMounts } from './run/cache-mounts.ts'
 import type { KeptFolders } from './contexts/kept-folders.ts'
@@ -14,18 +15,6 @@ import {
   type GarbageSettings,
 } from './garbage.ts'
 import type { StepRecords } from './solver/step-records.ts'
-
-export interface PruneOptions {
-  /** Also removes results of steps whose layers belong to an image. */
-  readonly all: boolean
-  /** Keeps the most recently used records up to this size, whatever the other sizes say; 0 for none. */
-  readonly keepBytes: number
-  /** Removes only what is beyond this size. */
-  readonly maxUsedBytes?: number
-  /** Stops removing once this much disk space is free. */
-  readonly minFreeBytes?: number
-  readonly filters: Filters
-}
 
 /** The whole build cache: step results, folders of RUN --mount=type=cache, and copies of clients' contexts. */
 export class BuildCaches {
@@ -68,7 +57,7 @@ export class BuildCaches {
   /** @param folder any folder on the cache's disk */
   async prune(
     folder: string,
-    options: PruneOptions,
+    options: BuildPruneOptions,
   ): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }> {
     const { filters } = options
     checkFilters(filters, ['until', 'id', 'unused-for', 'label', 'label!'])
@@ -87,7 +76,7 @@ export class BuildCaches {
   }
 }
 
-interface PruneCriteria extends Omit<PruneOptions, 'filters'> {
+interface PruneCriteria extends Omit<BuildPruneOptions, 'filters'> {
   /** Ids or id prefixes; undefined selects all records. */
   readonly ids: readonly string[] | undefined
   readonly unusedSinceMs: number

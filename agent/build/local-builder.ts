@@ -5,11 +5,12 @@ import type { BuildCacheRecord, BuildMessage, BuildRequest, FolderSource } from 
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { createHexId } from '../../src/base/ids.ts'
 import { familiarKey, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
+import type { BuildPruneOptions } from '../engine/engine.ts'
 import { parsePlatform } from '../engine/image/platform.ts'
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
 import { removeTree } from '../disk/remove-tree.ts'
 import { Build } from './classic/build.ts'
-import { BuildCaches, type PruneOptions } from './build-caches.ts'
+import { BuildCaches } from './build-caches.ts'
 import { BuildArguments } from '../dockerfile/build-arguments.ts'
 import { receiveContext, takeDockerfile, type BuildContext } from './build-context.ts'
 import { planBuild } from './classic/build-plan.ts'
@@ -187,7 +188,7 @@ export class LocalBuilder implements EngineBuilder {
   }
 
   async prune(
-    options: PruneOptions,
+    options: BuildPruneOptions,
   ): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }> {
     return this.#caches.prune(this.#parts.root, options)
   }

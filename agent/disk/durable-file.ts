@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync } from 'node:fs'
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, rm, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { diskFullMessage, isDiskFull, ShoalError } from '../../src/base/errors.ts'
 import { createFile, replaceFile, replaceFileSync, UNFINISHED } from '../../src/system/replace-file.ts'
@@ -110,4 +110,8 @@ export function damagedRecord(path: string, cause?: unknown): ShoalError {
     `${path} is damaged; restore it from a backup and restart the daemon, or remove it to give up what it describes`,
     { cause },
   )
+}
+
+export async function writeAll(file: FileHandle, chunk: Uint8Array): Promise<void> {
+  for (let at = 0; at < chunk.length;) at += (await file.write(chunk, at)).bytesWritten
 }

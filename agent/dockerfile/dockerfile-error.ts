@@ -32,3 +32,8 @@ export function unknownTarget(target: string, names: readonly string[]): ShoalEr
   const message = `target stage "${target}" could not be found${typoHint(target, names)}`
   return new ShoalError('invalid-argument', 'unknown-target', message)
 }
+
+/** An error in a Dockerfile, with the message as given and no line. */
+export function badDockerfile(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
+}

@@ -22,7 +22,8 @@ export function mergedEnv(config: ImageConfig, pairs: readonly (readonly [string
   return result
 }
 
-function nameOf(entry: string): string {
+/** "A=b" -> "A" */
+export function nameOf(entry: string): string {
   const at = entry.indexOf('=')
   return at < 0 ? entry : entry.slice(0, at)
 }

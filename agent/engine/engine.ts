@@ -70,6 +70,15 @@ export interface Attachment {
   readonly stream: Duplex
 }
 
+export interface ContainerListOptions {
+  readonly all?: boolean
+  readonly limit?: number
+  readonly size?: boolean
+  /** Sizes include the log files. */
+  readonly withLogs?: boolean
+  readonly filters?: Filters
+}
+
 export interface Containers {
   /** Whether the ref matches one or more containers of this engine. */
   has?(ref: string): boolean
@@ -93,14 +102,7 @@ export interface Containers {
   /** Removes a link on the default bridge, named "linker/alias". */
   removeLink?(ref: string): Promise<void>
   inspect(ref: string, options?: { readonly size?: boolean }): Promise<ContainerInspectResponse>
-  list(options: {
-    readonly all?: boolean
-    readonly limit?: number
-    readonly size?: boolean
-    /** Sizes include the log files. */
-    readonly withLogs?: boolean
-    readonly filters?: Filters
-  }): Promise<readonly ContainerSummary[]>
+  list(options: ContainerListOptions): Promise<readonly ContainerSummary[]>
   /**
    * Resolves once the wait is registered, so that no later exit is missed. `result` resolves when the condition holds.
    */
@@ -287,6 +289,18 @@ export interface Images {
   }): Promise<{ readonly Id: string }>
 }
 
+export interface BuildPruneOptions {
+  /** Also removes results of steps whose layers belong to an image. */
+  readonly all: boolean
+  /** Keeps the most recently used records up to this size, whatever the other sizes say; 0 for none. */
+  readonly keepBytes: number
+  /** Removes only what is beyond this size. */
+  readonly maxUsedBytes?: number
+  /** Stops removing once this much disk space is free. */
+  readonly minFreeBytes?: number
+  readonly filters: Filters
+}
+
 /** `docker build` with the classic builder. */
 export interface Builder {
   /**
@@ -310,13 +324,9 @@ export interface Builder {
   /** Cancels a build by the id of its request. Unknown ids are ignored. */
   cancel(buildId: string): Promise<void>
   /** Removes unused results of steps, and folders of RUN --mount=type=cache. */
-  prune(options: {
-    readonly all: boolean
-    readonly keepBytes: number
-    readonly maxUsedBytes?: number
-    readonly minFreeBytes?: number
-    readonly filters: Filters
-  }): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }>
+  prune(
+    options: BuildPruneOptions,
+  ): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }>
   /** Lists results of steps, and folders of RUN --mount=type=cache. */
   usage(): Promise<readonly BuildCacheRecord[]>
 }

@@ -2,6 +2,7 @@ import type { BuildMessage, ContextFolder } from '../../../src/api/engine/build-
 import { createHexId } from '../../../src/base/ids.ts'
 import { Pipe } from '../../../src/base/async/pipe.ts'
 import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
+import { badDockerfile } from '../../dockerfile/dockerfile-error.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import { beginStage, type StageConfig } from '../../dockerfile/metadata.ts'
@@ -14,7 +15,7 @@ import type { Solver } from '../solver/solver.ts'
 import { EMPTY_TREE, keyOf, treeOfImage, type Tree } from '../solver/tree.ts'
 import { BuildCache } from './build-cache.ts'
 import { commitStep, sourceImage, takeFromCache } from './step-images.ts'
-import { invalid, type Stage } from './stage.ts'
+import type { Stage } from './stage.ts'
 import type { StepText } from './step-image.ts'
 
 type Steps = AsyncGenerator<BuildMessage, void>
@@ -68,7 +69,7 @@ export class Build {
         instruction.name !== undefined &&
         this.#stages.some(stage => stage.name === instruction.name)
       )
-        throw invalid(`${instruction.name} stage name already used`)
+        throw badDockerfile(`${instruction.name} stage name already used`)
       yield { stream: `Step ${index + 1}/${instructions.length} : ${instruction.original}` }
       yield { stream: '\n' }
       if (instruction.kind === 'arg' && this.#stages.length === 0) {
@@ -110,7 +111,7 @@ export class Build {
   async *#from(instruction: Extract<Instruction, { readonly kind: 'from' }>): Steps {
     const { parts, request } = this.#session
     const name = this.#expandGlobal(instruction.image)
-    if (name === '') throw invalid(`base name (${instruction.image}) should not be blank`)
+    if (name === '') throw badDockerfile(`base name (${instruction.image}) should not be blank`)
     const platform = instruction.platform === undefined ? request.platform : this.#expandGlobal(instruction.platform)
     const earlier = this.#stages.find(stage => stage.name === name.toLowerCase())
     const imageId =
@@ -199,7 +200,7 @@ export class Build {
 
   get #stage(): Stage {
     const stage = this.#stages.at(-1)
-    if (stage === undefined) throw invalid('no build stage in current context')
+    if (stage === undefined) throw badDockerfile('no build stage in current context')
     return stage
   }
 

@@ -1,4 +1,3 @@
-import { ShoalError } from '../../../src/base/errors.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
 
 /** State of a stage during the build. */
@@ -8,8 +7,4 @@ export interface Stage extends StageConfig {
   readonly imageId: string
   /** A step missed the cache of step images, so the following steps are not looked up there. */
   readonly isFresh: boolean
-}
-
-export function invalid(message: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
 }

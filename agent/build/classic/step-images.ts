@@ -1,10 +1,11 @@
 import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { badDockerfile } from '../../dockerfile/dockerfile-error.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
 import { baseImage } from '../base-image.ts'
 import type { BuildSession } from '../build-session.ts'
 import type { BuildCache } from './build-cache.ts'
-import { invalid, type Stage } from './stage.ts'
+import type { Stage } from './stage.ts'
 import { addStepImage, type StepText } from './step-image.ts'
 
 /** Looks for an image of an earlier build with this step's result. On a hit, returns the stage after the step. */
@@ -68,9 +69,9 @@ export async function* sourceImage(
   const prefix = `invalid from flag value ${from}`
   const isNumber = /^\d+$/.test(from)
   const stage = isNumber ? stages[Number(from)] : stages.find(({ name }) => name === from.toLowerCase())
-  if (stage === stages.at(-1)) throw invalid(`${prefix}: refers to current build stage`)
+  if (stage === stages.at(-1)) throw badDockerfile(`${prefix}: refers to current build stage`)
   if (stage !== undefined) return stage.imageId
-  if (isNumber) throw invalid(`${prefix}: index out of bounds`)
+  if (isNumber) throw badDockerfile(`${prefix}: index out of bounds`)
   if (from === 'scratch') return ''
   try {
     return yield* baseImage(from, '', session)

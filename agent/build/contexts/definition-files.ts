@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { posix } from 'node:path'
-import { ShoalError } from '../../../src/base/errors.ts'
 import { decodeCommented } from '../../../src/base/text/decode-text.ts'
+import { badDockerfile } from '../../dockerfile/dockerfile-error.ts'
 import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
 
 /** Limit for a Dockerfile, and for a .dockerignore. */
@@ -19,18 +19,14 @@ export async function readDefinitionFile(root: string, name: string): Promise<Bu
 /** @throws `bad-dockerfile` */
 export function checkDefinitionSize(name: string, bytes: number): void {
   if (bytes > DEFINITION_BYTES_MAX)
-    throw badDefinition(`${name} has ${bytes} bytes; ${DEFINITION_BYTES_MAX} are allowed`)
+    throw badDockerfile(`${name} has ${bytes} bytes; ${DEFINITION_BYTES_MAX} are allowed`)
 }
 
 /** @throws `bad-dockerfile` */
 export function definitionText(name: string, bytes: Uint8Array): string {
   const text = decodeCommented(bytes)
-  if (typeof text !== 'string') throw badDefinition(`${name}:${text.line}:${text.column}: ${text.message}`)
+  if (typeof text !== 'string') throw badDockerfile(`${name}:${text.line}:${text.column}: ${text.message}`)
   return text
-}
-
-function badDefinition(message: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
 }
 
 /** The patterns of a .dockerignore as clients match them: cleaned paths, from the context's root. */

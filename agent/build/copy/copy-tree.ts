@@ -1,6 +1,7 @@
 import { constants, lstatSync, type Stats } from 'node:fs'
 import { chmod, copyFile, lchown, link, lutimes, mkdir, symlink, unlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { deviceNumbers } from '../../engine/runtime/host-devices.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { removeTree } from '../../disk/remove-tree.ts'
 import { linkTextOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
@@ -160,7 +161,7 @@ class Copier {
       await copyFile(pathOf(source), pathOf(target), constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE)
     else if (stat.isSymbolicLink()) await symlink(pathOf(await linkTextOf(source)), pathOf(target))
     else if (stat.isSocket()) await writeFile(pathOf(target), '', { flag: 'wx' })
-    else this.#options.mounts.makeNode(target, stat.mode, deviceOf(stat.rdev))
+    else this.#options.mounts.makeNode(target, stat.mode, deviceNumbers(stat.rdev))
   }
 
   /** The owner comes first, since its change takes away capabilities and the set-user-id bit. */
@@ -178,9 +179,4 @@ class Copier {
     }
     await copyTimes(stat, target)
   }
-}
-
-/** dev_t of Linux: 12 bits of the minor number are split around the major. */
-function deviceOf(rdev: number): { readonly major: number; readonly minor: number } {
-  return { major: (rdev >> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) }
 }

@@ -2,6 +2,7 @@ import { createReadStream, lstatSync, readFileSync, type BigIntStats } from 'nod
 import { ShoalError } from '../../../src/base/errors.ts'
 import { bytesOfName, linkTextOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
 import type { TarMember } from '../../engine/files/tar-header.ts'
+import { deviceNumbers } from '../../engine/runtime/host-devices.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { FileType } from '../buildkit/session/go-file-mode.ts'
 import type { TimeSlicer } from '../copy/time-slicer.ts'
@@ -69,7 +70,7 @@ async function* filesBelow(
       // Layers keep whole seconds.
       mtimeSeconds: options.epoch ?? Math.floor(Number(stat.mtimeMs) / 1000),
       linkName: type === 'symlink' ? await linkTextOf(source) : '',
-      device: deviceOf(Number(stat.rdev)),
+      device: deviceNumbers(Number(stat.rdev)),
       attributes: options.mounts.attributes(pathOf(source)),
     }
     if (type === 'directory') yield* filesBelow(sources, `${name}/`, options, seen)
@@ -98,9 +99,4 @@ function typeOf(stat: BigIntStats): FileType | undefined {
   if (stat.isSymbolicLink()) return 'symlink'
   if (stat.isFIFO()) return 'fifo'
   return stat.isCharacterDevice() ? 'character' : stat.isBlockDevice() ? 'block' : undefined
-}
-
-/** dev_t of Linux: 12 bits of the minor number are split around the major. */
-function deviceOf(rdev: number): { readonly major: number; readonly minor: number } {
-  return { major: (rdev >> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) }
 }

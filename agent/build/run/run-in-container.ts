@@ -2,6 +2,7 @@ import { lstat, readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ImageConfig, Mount } from '../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { nameOf } from '../../dockerfile/environment.ts'
 import type { CreateContainerRequest } from '../../engine/engine.ts'
 import { ConfinedRoot } from '../../engine/files/confined-root.ts'
 import { MOUNT_POINTS } from '../../engine/files/overlay-changes.ts'
@@ -124,11 +125,6 @@ async function layerOf(id: string, { below, mounts, session }: ReadyStep): Promi
     if ((await store.layers.trees.changes(root, layers)).length === 0) return undefined
   }
   return takeLayer(upper, store.layers, { copies: !session.request.removeContainers })
-}
-
-/** "A=b" -> "A" */
-function nameOf(variable: string): string {
-  return variable.split('=', 1)[0] ?? ''
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { BuildRequest, FolderSource } from '../../../src/api/engine/build-request.ts'
-import { ShoalError } from '../../../src/base/errors.ts'
 import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
+import { badDockerfile } from '../../dockerfile/dockerfile-error.ts'
 import { sourcesOf } from '../../dockerfile/dockerfile-stages.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
@@ -105,10 +105,10 @@ export class StagePlanner {
     const { from, index } = stage
     const { request, images } = this.#deps
     const name = this.#expandGlobal(from.image)
-    if (name === '') throw invalid(`base name (${from.image}) should not be blank`)
+    if (name === '') throw badDockerfile(`base name (${from.image}) should not be blank`)
     const platform = from.platform === undefined ? request.platform : this.#expandGlobal(from.platform)
     if (from.platform !== undefined && platform === '')
-      throw invalid(`empty platform value from expression ${from.platform}`)
+      throw badDockerfile(`empty platform value from expression ${from.platform}`)
     const earlier = stageNamed(this.#stages.slice(0, index), name)
     const named = findNamedContext(request.contexts, name, platform)
     if (named?.kind === 'image') return images.get(named.reference, platform)
@@ -147,10 +147,12 @@ export class StagePlanner {
       return images.get(named.kind === 'image' ? named.reference : named.imageId, request.platform)
     const isNumber = /^\d+$/.test(from)
     const stage = isNumber ? this.#stages[Number(from)] : stageNamed(this.#stages, from)
-    if (stage === undefined && isNumber) throw invalid(`invalid stage index ${from}`)
+    if (stage === undefined && isNumber) throw badDockerfile(`invalid stage index ${from}`)
     if (stage === undefined) return from === 'scratch' ? SCRATCH : images.get(from, request.platform)
     if (stage.index >= within.index)
-      throw invalid(`cannot copy from stage ${JSON.stringify(from)}, it needs to be defined before the current stage`)
+      throw badDockerfile(
+        `cannot copy from stage ${JSON.stringify(from)}, it needs to be defined before the current stage`,
+      )
     return this.#stage(stage)
   }
 
@@ -166,10 +168,6 @@ function isRebuilt({ noCache, isBaseRebuilt, steps }: StageSteps): boolean {
 /** Whether a list has the stage's name or number. */
 function isListed({ name, index }: DockerfileStage, list: readonly string[] = []): boolean {
   return list.some(each => each === String(index) || each.toLowerCase() === name?.toLowerCase())
-}
-
-function invalid(message: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
 }
 
 /** Replaces each stage that a `--build-context` overrides, so that none of its own instructions are built. */

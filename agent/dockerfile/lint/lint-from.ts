@@ -1,5 +1,6 @@
 import { parseReference } from '../../../src/api/engine/image-reference.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { badDockerfile } from '../dockerfile-error.ts'
 import type { FromNode } from '../dockerfile-stages.ts'
 import { expandWord, watched } from '../expand-word.ts'
 import type { GlobalArguments } from '../global-arguments.ts'
@@ -22,7 +23,7 @@ const REFERENCE_LENGTH_MAX = 600
 export function lintFrom(from: FromNode, lint: FromLint): string {
   const { image, platform } = from.instruction
   const { text: base } = expand(image, from, lint)
-  if (base === '') throw invalid(`base name (${image}) should not be blank`)
+  if (base === '') throw badDockerfile(`base name (${image}) should not be blank`)
   if (platform !== undefined) lintPlatform(platform, from, lint)
   return base
 }
@@ -41,7 +42,7 @@ export function referenceProblem(name: string): string | undefined {
 /** @throws `bad-dockerfile` */
 export function checkImageName(name: string): void {
   const problem = referenceProblem(name)
-  if (problem !== undefined) throw invalid(`failed to parse stage name ${JSON.stringify(name)}: ${problem}`)
+  if (problem !== undefined) throw badDockerfile(`failed to parse stage name ${JSON.stringify(name)}: ${problem}`)
 }
 
 function lintPlatform(written: string, from: FromNode, lint: FromLint): void {
@@ -55,7 +56,7 @@ function lintPlatform(written: string, from: FromNode, lint: FromLint): void {
     )
   const failure = (problem: string): ShoalError => {
     const [unknown] = [...used].find(([, value]) => value === undefined) ?? []
-    return invalid(problem + (unknown === undefined ? '' : hintFor(unknown, globals.args.globalNames(), '')))
+    return badDockerfile(problem + (unknown === undefined ? '' : hintFor(unknown, globals.args.globalNames(), '')))
   }
   if (text === '') throw failure(`empty platform value from expression ${written}`)
   let platform: ReturnType<ReadPlatform>
@@ -92,8 +93,4 @@ function expand(
     if (value === undefined && !declared.has(name))
       report('UndefinedArgInFrom', node, () => `FROM argument '${name}' is not declared${hintFor(name, known(), '')}`)
   return { text, used }
-}
-
-function invalid(message: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
 }

@@ -1,7 +1,7 @@
 import type { ContainerSummary } from '../../../src/api/engine/engine-json.ts'
-import type { Filters } from '../../../src/api/engine/filters.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { namePatterns } from '../../../src/base/text/name-patterns.ts'
+import type { ContainerListOptions } from '../engine.ts'
 import type { ImageStore } from '../image/image-store.ts'
 import { checkContainerFilters, matchesFilters } from './record/container-filters.ts'
 import { summarizeContainer } from './record/container-json.ts'
@@ -10,19 +10,10 @@ import type { ContainerTable } from './record/container-table.ts'
 import type { Container } from './record/container.ts'
 import { namesByLinks } from './run/remove-link.ts'
 
-export interface ListOptions {
-  readonly all?: boolean
-  readonly limit?: number
-  readonly size?: boolean
-  /** Sizes include the log files. */
-  readonly withLogs?: boolean
-  readonly filters?: Filters
-}
-
 /** The response of `docker ps`. @throws `invalid-filter` (invalid-argument) */
 export async function listContainers(
   { table, images, clock }: { readonly table: ContainerTable; readonly images: ImageStore; readonly clock: Clock },
-  options: ListOptions,
+  options: ContainerListOptions,
   sizesOf: (container: Container) => Promise<Partial<ContainerSummary>>,
 ): Promise<readonly ContainerSummary[]> {
   const filters = options.filters ?? {}

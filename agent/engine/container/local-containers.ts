@@ -12,7 +12,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { AttachOptions, LogOptions, WaitCondition } from '../../../src/api/engine/engine-calls.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
-import type { Attachment, Containers, CreateContainerRequest, PathStat } from '../engine.ts'
+import type { Attachment, ContainerListOptions, Containers, CreateContainerRequest, PathStat } from '../engine.ts'
 import { checkFilters, matchesPruneLabels } from '../filters.ts'
 import type { ImageStore } from '../image/image-store.ts'
 import type { ContainerNetworks } from '../../network/container-networks.ts'
@@ -22,7 +22,7 @@ import type { Snapshotter } from '../snapshot/snapshotter.ts'
 import { refuseRemoved, type Container, type ExitNotice } from './record/container.ts'
 import type { ContainerFiles } from './container-files.ts'
 import { logBytes } from '../log/log-bytes.ts'
-import { listContainers, type ListOptions } from './list-containers.ts'
+import { listContainers } from './list-containers.ts'
 import type { ContainerLogs } from './run/container-logs.ts'
 import { checkName, detachKeysOf } from './create/container-create.ts'
 import type { ContainerCreator } from './create/container-creator.ts'
@@ -33,7 +33,7 @@ import { deviceWrites } from './run/cgroup-limits.ts'
 import { isActive, isUp } from './record/container-record.ts'
 import type { ContainerRoots } from './run/container-roots.ts'
 import type { ContainerTable } from './record/container-table.ts'
-import type { Lifecycle } from './run/lifecycle.ts'
+import { notRunning, type Lifecycle } from './run/lifecycle.ts'
 import { removeLink } from './run/remove-link.ts'
 import { parseSignal } from '../../kernel/signals.ts'
 import { standardFilesBytes } from './run/standard-files.ts'
@@ -191,7 +191,7 @@ export class LocalContainers implements Containers {
     await this.#options.clock.sleep(LAUNCH_WAIT_MS, launched.signal).catch(() => undefined)
   }
 
-  async list(options: ListOptions): Promise<readonly ContainerSummary[]> {
+  async list(options: ContainerListOptions): Promise<readonly ContainerSummary[]> {
     return listContainers(this.#options, options, container => this.#sizes(container, options.withLogs))
   }
 
@@ -420,8 +420,4 @@ async function explained<T>(what: string, work: () => T | Promise<T>): Promise<T
       ? new ShoalError(error.kind, error.code, `${what}: ${error.message}`, { cause: error })
       : error
   }
-}
-
-function notRunning(container: Container): ShoalError {
-  return new ShoalError('conflict', 'not-running', `container ${container.id} is not running`)
 }

@@ -2,6 +2,7 @@ import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import type { KernelMounts } from '../../kernel/kernel.ts'
+import { deviceNumbers } from '../runtime/host-devices.ts'
 import { readPinned, type ConfinedRoot, type PinnedFile } from './confined-root.ts'
 import { namesIn } from './file-name.ts'
 import { readAhead } from './read-ahead.ts'
@@ -89,7 +90,7 @@ async function* packOne(file: PinnedFile, packing: Packing, name: string, conten
     yield tarHeader({
       ...member,
       type: stat.isFIFO() ? 'fifo' : stat.isBlockDevice() ? 'block' : 'character',
-      device: deviceOf(stat.rdev),
+      device: deviceNumbers(stat.rdev),
     })
 }
 
@@ -155,9 +156,4 @@ async function* packFile(
   } finally {
     await handle.close()
   }
-}
-
-/** dev_t of Linux: 12 bits of the minor number are split around the major. */
-function deviceOf(rdev: number): { readonly major: number; readonly minor: number } {
-  return { major: (rdev >> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) }
 }

@@ -3,6 +3,7 @@ import { link, lchown, lutimes, mkdir, open, symlink, utimes, type FileHandle } 
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createTarParser } from '../../../src/system/tar.ts'
+import { writeAll } from '../../disk/durable-file.ts'
 import { toHost, type Owner } from '../../kernel/id-mapping.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
@@ -333,8 +334,4 @@ async function withHandle(
   } finally {
     await handle.close()
   }
-}
-
-async function writeAll(handle: FileHandle, chunk: Uint8Array): Promise<void> {
-  for (let at = 0; at < chunk.length;) at += (await handle.write(chunk, at, chunk.length - at)).bytesWritten
 }

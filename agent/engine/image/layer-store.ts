@@ -7,7 +7,7 @@ import { createHexId } from '../../../src/base/ids.ts'
 import type { Random } from '../../../src/base/random.ts'
 import { createSha256 } from '../../../src/system/sha256.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
-import { diskFull, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../disk/durable-file.ts'
+import { diskFull, makeDirectory, readJson, removeUnfinished, writeAll, writeDurably } from '../../disk/durable-file.ts'
 import { removeSmall } from '../../disk/remove-tree.ts'
 import { decompress, findDecompressor, isCompressed, MAGIC_BYTES } from '../files/decompress.ts'
 import { FileTrees, SMALL_ARCHIVE_BYTES } from '../files/file-trees.ts'
@@ -479,10 +479,6 @@ async function* bounded(
     if (bytes > bytesMax) throw malformedImage(`a layer of ${packed.bytes} bytes unpacks to more than ${bytesMax}`)
     yield chunk
   }
-}
-
-async function writeAll(file: FileHandle, chunk: Uint8Array): Promise<void> {
-  for (let at = 0; at < chunk.length;) at += (await file.write(chunk, at)).bytesWritten
 }
 
 /** Validates a digest here, since it becomes part of a path. */

@@ -4,6 +4,7 @@ import { parseManifest, type Manifest } from './manifest.ts'
 import { RegistryRefusal } from './registry-error.ts'
 import type { RepositoryClient } from './repository-client.ts'
 
+/** Limit for configurations, which are read into memory; real ones have a few KiB. */
 export const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
 /**

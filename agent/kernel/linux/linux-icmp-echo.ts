@@ -4,7 +4,7 @@ import { hasCode } from '../../../src/base/errors.ts'
 import { familyOf, ipBytes, ipOfBytes } from '../../../src/base/ip-address.ts'
 import type { Echo, Echoes, EchoSocket } from '../icmp-echo.ts'
 import type { NetnsPath } from '../netns.ts'
-import { u32 } from './netlink-message.ts'
+import { checksum, u32 } from './netlink-message.ts'
 import type { NetworkLibc } from './network-libc.ts'
 
 const SOCK_RAW = 3
@@ -101,14 +101,6 @@ function echoRequest(ip: Family, { id, sequence }: Pick<Echo, 'id' | 'sequence'>
   packet.writeUInt16BE(sequence, 6)
   if (ip === 4) packet.writeUInt16BE(checksum(packet), 2)
   return packet
-}
-
-/** RFC 1071 */
-function checksum(bytes: Buffer): number {
-  let sum = 0
-  for (let at = 0; at < bytes.length; at += 2) sum += ((bytes[at] ?? 0) << 8) + (bytes[at + 1] ?? 0)
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16)
-  return ~sum & 0xffff
 }
 
 /** Raw sockets receive IPv4 packets with the IP header, IPv6 packets without. */

@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs'
 import { ipBytes } from '../../../src/base/ip-address.ts'
 import type { TcpConnection } from '../conntrack.ts'
 import type { NetnsPath } from '../netns.ts'
-import { u16be, u32 } from './netlink-message.ts'
+import { checksum, u16be, u32 } from './netlink-message.ts'
 import type { NetworkLibc } from './network-libc.ts'
 
 const AF_INET = 2
@@ -57,12 +57,4 @@ export function keepalive({ client, clientPort, server, serverPort }: TcpConnect
   tcp.writeUInt16BE(checksum(Buffer.concat([addresses, u16be(IPPROTO_TCP), u16be(tcp.length), tcp])), 16)
   const ttl = 64
   return Buffer.concat([Buffer.of(0x45, 0, 0, 0, 0, 0, 0, 0, ttl, IPPROTO_TCP, 0, 0), addresses, tcp])
-}
-
-/** The Internet checksum (RFC 1071). The length must be even. */
-function checksum(bytes: Buffer): number {
-  let sum = 0
-  for (let at = 0; at < bytes.length; at += 2) sum += bytes.readUInt16BE(at)
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16)
-  return ~sum & 0xffff
 }

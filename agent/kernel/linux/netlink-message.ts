@@ -117,3 +117,11 @@ export const readText = (bytes: Buffer): string => bytes.toString('utf8').replac
 function align(length: number): number {
   return (length + 3) & ~3
 }
+
+/** The Internet checksum (RFC 1071). */
+export function checksum(bytes: Buffer): number {
+  let sum = 0
+  for (let at = 0; at < bytes.length; at += 2) sum += ((bytes[at] ?? 0) << 8) + (bytes[at + 1] ?? 0)
+  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16)
+  return ~sum & 0xffff
+}

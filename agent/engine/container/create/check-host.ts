@@ -138,6 +138,6 @@ function isAddress(text: string): boolean {
   return parts.length === 4 && parts.every(part => /^\d{1,3}$/.test(part) && Number(part) <= 255)
 }
 
-function invalid(code: ErrorCode, message: string): ShoalError {
+export function invalid(code: ErrorCode, message: string): ShoalError {
   return new ShoalError('invalid-argument', code, message)
 }

@@ -1,10 +1,8 @@
 import type { ContainerConfig, HostConfig, ImageConfig } from '../../../../src/api/engine/engine-json.ts'
 import { parseDetachKeys } from '../../../../src/base/detach-keys.ts'
-import type { ErrorCode } from '../../../../src/base/error-code.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
 import { chooseCapabilities } from '../../runtime/capabilities.ts'
 import { MASKED_PATHS, READONLY_PATHS } from '../../runtime/oci-spec.ts'
-import { checkConfig, checkHost } from './check-host.ts'
+import { checkConfig, checkHost, invalid } from './check-host.ts'
 import { checkModes } from './check-modes.ts'
 import { checkResources } from './check-resources.ts'
 import type { HostFacts } from './host-facts.ts'
@@ -215,8 +213,4 @@ export function detachKeysOf(text: string | undefined, what: 'detach' | 'escape'
   const keys = parseDetachKeys(text === undefined || text === '' ? 'ctrl-p,ctrl-q' : text)
   if (keys === undefined) throw invalid('invalid-detach-keys', `Invalid ${what} keys (${text}) provided`)
   return keys
-}
-
-function invalid(code: ErrorCode, message: string): ShoalError {
-  return new ShoalError('invalid-argument', code, message)
 }

@@ -430,7 +430,7 @@ export class Lifecycle {
   }
 }
 
-function notRunning(container: Container): ShoalError {
+export function notRunning(container: Container): ShoalError {
   return new ShoalError('conflict', 'not-running', `container ${container.id} is not running`)
 }
 
