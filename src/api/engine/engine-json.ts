@@ -457,17 +457,6 @@ export interface NetworkCreateResponse {
   readonly Warning?: string
 }
 
-export interface BuildInfo {
-  readonly id?: string
-  readonly stream?: string
-  readonly error?: string | null
-  readonly errorDetail?: ErrorDetail | null
-  readonly status?: string
-  readonly progress?: string | null
-  readonly progressDetail?: ProgressDetail | null
-  readonly aux?: ImageID | null
-}
-
 export interface BuildCache {
   readonly ID?: string
   readonly Parents?: readonly string[] | null
@@ -488,48 +477,9 @@ export interface BuildCache {
   readonly UsageCount?: number
 }
 
-export interface ImageID {
-  readonly ID?: string
-}
-
-export interface CreateImageInfo {
-  readonly id?: string
-  readonly error?: string | null
-  readonly errorDetail?: ErrorDetail | null
-  readonly status?: string
-  readonly progress?: string | null
-  readonly progressDetail?: ProgressDetail | null
-}
-
-export interface PushImageInfo {
-  readonly error?: string | null
-  readonly errorDetail?: ErrorDetail | null
-  readonly status?: string
-  readonly progress?: string | null
-  readonly progressDetail?: ProgressDetail | null
-}
-
 export interface DeviceInfo {
   readonly Source?: string
   readonly ID?: string
-}
-
-export interface ErrorDetail {
-  readonly code?: number
-  readonly message?: string
-}
-
-export interface ProgressDetail {
-  readonly current?: number
-  readonly total?: number
-}
-
-export interface ErrorResponse {
-  readonly message?: string
-}
-
-export interface IDResponse {
-  readonly Id?: string
 }
 
 export interface EndpointSettings {

@@ -1,4 +1,5 @@
 import type { Filters } from '../../api/engine/filters.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import type { Flag } from './flag.ts'
 
 export type Pairs = Readonly<Record<string, string>>
@@ -55,9 +56,8 @@ export function filtersOf(
     Object.entries(fixed).map(([key, values]) => [key, [...values]]),
   )
   for (const text of texts) {
-    const at = text.indexOf('=')
-    const key = at < 0 ? text : text.slice(0, at)
-    ;(filters[key] ??= []).push(at < 0 ? '' : text.slice(at + 1))
+    const [key, value = ''] = splitPair(text)
+    ;(filters[key] ??= []).push(value)
   }
   return JSON.stringify(filters)
 }

@@ -1,5 +1,6 @@
 import { parseDurationNs } from '../../base/duration.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
+import { parseGoBoolean } from '../../base/text/parse-values.ts'
 
 /** A flag: its spelling, help text, and the conversion of its value. */
 export interface Flag<Value = unknown> {
@@ -43,7 +44,7 @@ export function toggle(
   help: string,
   options: FlagOptions & { readonly initial?: boolean; readonly takesWord?: boolean } = {},
 ): Flag<boolean> {
-  return { value: '', help, initial: false, read: readSwitch, rule: 'true or false', ...options }
+  return { value: '', help, initial: false, read: parseGoBoolean, rule: 'true or false', ...options }
 }
 
 export function text(help: string, options: FlagOptions = {}): Flag<string | undefined> {
@@ -107,10 +108,4 @@ export function unsupported(advice: Readonly<Record<string, string>>): object {
     }),
   )
   return Object.fromEntries(flags)
-}
-
-/** The texts that Go accepts as booleans, since scripts for docker use them. */
-function readSwitch(given: string): boolean | undefined {
-  if (/^(1|t|true)$/i.test(given)) return true
-  return /^(0|f|false)$/i.test(given) ? false : undefined
 }

@@ -1,5 +1,6 @@
 import { closest } from '../../base/text/closest.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { Command, Input } from './command.ts'
 import type { Flag, Flags } from './flag.ts'
@@ -28,7 +29,7 @@ export function parseInput(command: Pick<Command, 'flags' | 'endsAtWord'>, args:
       break
     }
     if (arg.startsWith('--')) {
-      const [name = '', text] = splitOnce(arg.slice(2))
+      const [name = '', text] = splitPair(arg.slice(2))
       const flag = longFlag(command.flags, name)
       set(name, flag, text ?? (!isSwitch(flag) || takesNext(flag, args[at + 1]) ? args[++at] : 'true'))
     } else if (arg.startsWith('-') && arg !== '-') {
@@ -86,11 +87,6 @@ export function isSwitch({ value }: Pick<Flag, 'value'>): boolean {
 /** Whether a word is the value of the switch before it. */
 function takesNext({ takesWord, words = /^(1|t|true|0|f|false)$/i }: Flag, word = ''): boolean {
   return takesWord === true && words.test(word)
-}
-
-function splitOnce(text: string): readonly [string, string?] {
-  const at = text.indexOf('=')
-  return at < 0 ? [text] : [text.slice(0, at), text.slice(at + 1)]
 }
 
 function longFlag(flags: Flags, name: string): Flag {

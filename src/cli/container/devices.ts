@@ -1,7 +1,8 @@
 import type { DeviceMapping, DeviceRequest, Resources, ThrottleDevice } from '../../api/engine/engine-json.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import { texts, type FlagValues } from '../command/flag.ts'
-import { nonEmpty, badValue, objectOf, splitFields, splitPair } from './values.ts'
+import { nonEmpty, badValue, objectOf, splitFields } from './values.ts'
 
 export const DEVICE_FLAGS = {
   'blkio-weight-device': texts('Block I/O weight for a device: DEVICE:WEIGHT'),

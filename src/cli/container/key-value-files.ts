@@ -1,8 +1,8 @@
 import { resolve } from 'node:path'
 import { decodeText } from '../../base/text/decode-text.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import { badUsage } from '../command/parse.ts'
 import { readNamedFile } from '../files.ts'
-import { splitPair } from './values.ts'
 
 /** The working directory and environment of a command line. */
 export interface ShellContext {

@@ -1,7 +1,8 @@
 import type { PortBinding, PortMap } from '../../api/engine/engine-json.ts'
 import { parseIp } from '../../base/ip-address.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import { texts, toggle, type FlagValues } from '../command/flag.ts'
-import { badValue, splitPair } from './values.ts'
+import { badValue } from './values.ts'
 
 export const PORT_FLAGS = {
   expose: texts('Expose a port or a range of ports, such as 80 or 8000-8010/udp'),

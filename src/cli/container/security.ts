@@ -1,12 +1,13 @@
 import { resolve } from 'node:path'
 import type { HostConfig } from '../../api/engine/engine-json.ts'
 import { decodeText } from '../../base/text/decode-text.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import { text, texts, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { capabilityName } from '../../compose/capability-name.ts'
 import { readNamedFile } from '../files.ts'
 import { ulimitOf } from './ulimit.ts'
-import { nonEmpty, badValue, objectOf, splitPair } from './values.ts'
+import { nonEmpty, badValue, objectOf } from './values.ts'
 
 export const SECURITY_FLAGS = {
   'cap-add': texts('Add a Linux capability, such as NET_ADMIN, or ALL'),

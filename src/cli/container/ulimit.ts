@@ -1,4 +1,5 @@
-import { badValue, splitPair } from './values.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
+import { badValue } from './values.ts'
 
 const ULIMITS = 'core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(
   ' ',

@@ -1,6 +1,6 @@
+import { splitPair } from '../../base/text/parse-values.ts'
 import { configFolder, readClientConfig } from '../../client/config-folder.ts'
 import type { ShellContext } from './key-value-files.ts'
-import { splitPair } from './values.ts'
 
 type Proxies = Readonly<Record<string, string>>
 /** The user's settings in the docker CLI's config.json. */

@@ -1,15 +1,10 @@
+import { splitPair, parseGoBoolean } from '../../base/text/parse-values.ts'
 import { splitWords } from '../../base/text/split-words.ts'
 import { badUsage } from '../command/parse.ts'
 
 /** The error for an invalid value of a flag. */
 export function badValue(flag: string, value: string, rule: string): Error {
   return badUsage(`invalid argument "${value}" for "--${flag}" flag: ${rule}`)
-}
-
-/** Splits `key=value` at the first `=`. Without one, the value is undefined. */
-export function splitPair(text: string): readonly [key: string, value: string | undefined] {
-  const at = text.indexOf('=')
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)]
 }
 
 /** An object from `key=value` texts. Without `=` the value is empty; the last of equal keys counts. */
@@ -40,8 +35,8 @@ export function pairsOf(flag: string, text: string): readonly (readonly [key: st
 
 /** Reads a boolean by the rules of Go. */
 export function parseBooleanField(flag: string, key: string, value: string): boolean {
-  if (/^(1|t|true)$/i.test(value)) return true
-  if (/^(0|f|false)$/i.test(value)) return false
+  const parsed = parseGoBoolean(value)
+  if (parsed !== undefined) return parsed
   throw badValue(flag, `${key}=${value}`, `${key} must be true or false`)
 }
 

@@ -2,6 +2,7 @@ import { DISK_FULL, DISK_NEARLY_FULL } from '../../api/swarm/node-disk.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { compareNatural } from './human.ts'
 import type { Listing } from './list.ts'
+import { capitalize } from './pretty/lines.ts'
 
 /** A row of `node ls`; Self marks the node of this daemon. */
 export type NodeRow = Readonly<
@@ -39,14 +40,14 @@ function toRow(node: Node, selfId: string, rootPem: string): NodeRow {
     ID: node.ID ?? '',
     Self: node.ID === selfId,
     Hostname: node.Description?.Hostname ?? '',
-    Status: capital(node.Status?.State ?? ''),
-    Availability: capital(node.Spec?.Availability ?? ''),
+    Status: capitalize(node.Status?.State ?? ''),
+    Availability: capitalize(node.Spec?.Availability ?? ''),
     ManagerStatus:
       manager === undefined || manager === null
         ? ''
         : manager.Leader === true
           ? 'Leader'
-          : capital(manager.Reachability ?? ''),
+          : capitalize(manager.Reachability ?? ''),
     EngineVersion: node.Description?.Engine?.EngineVersion ?? '',
     TLSStatus: tlsStatus(node.Description?.TLSInfo?.TrustRoot ?? '', rootPem),
   }
@@ -56,8 +57,4 @@ function toRow(node: Node, selfId: string, rootPem: string): NodeRow {
 function tlsStatus(nodeRoot: string, rootPem: string): string {
   if (nodeRoot === '' || rootPem === '') return 'Unknown'
   return nodeRoot === rootPem ? 'Ready' : 'Needs Rotation'
-}
-
-function capital(text: string): string {
-  return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`
 }

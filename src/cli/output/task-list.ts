@@ -4,6 +4,7 @@ import type { CliContext } from '../cli-context.ts'
 import { text, texts, toggle, type FlagValues } from '../command/flag.ts'
 import { compareNatural, shortId, truncate } from './human.ts'
 import { FORMAT_HELP, type Listing } from './list.ts'
+import { capitalize } from './pretty/lines.ts'
 
 const ERROR_LENGTH = 30
 
@@ -96,15 +97,11 @@ function toRow(
     Name: name,
     Image: noTrunc ? image : image.replace(/@sha256:.*$/, ''),
     Node: node,
-    DesiredState: capital(task.DesiredState ?? ''),
+    DesiredState: capitalize(task.DesiredState ?? ''),
     CurrentState:
-      `${capital(task.Status?.State ?? '')} ` +
+      `${capitalize(task.Status?.State ?? '')} ` +
       `${humanDuration(nowMs - Date.parse(task.Status?.Timestamp ?? '')).toLowerCase()} ago`,
     Error: error === '' ? '' : `"${noTrunc ? error : truncate(error, ERROR_LENGTH)}"`,
     Ports: ports.join(','),
   }
-}
-
-function capital(text: string): string {
-  return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`
 }

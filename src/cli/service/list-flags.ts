@@ -1,5 +1,6 @@
 import { parseIp } from '../../base/ip-address.ts'
-import { badValue, splitPair } from '../container/values.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
+import { badValue } from '../container/values.ts'
 import { mountOf } from '../container/mounts.ts'
 import { attachmentOf, checkedIp } from '../container/network-attachment.ts'
 import { ulimitOf } from '../container/ulimit.ts'

@@ -1,5 +1,5 @@
 import type { Mount } from '../../api/engine/engine-json.ts'
-import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec, ServiceCreateResponse } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiRequest } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
@@ -7,11 +7,6 @@ import { checkBindSources } from '../container/check-bind-sources.ts'
 import { waitForConvergence } from '../output/convergence.ts'
 import type { FlagSource } from './apply-service-flags.ts'
 import type { JsonObject } from './json-path.ts'
-
-interface ServiceResponse {
-  readonly ID?: string
-  readonly Warnings?: readonly string[] | null
-}
 
 export async function getService(context: CliContext, ref: string): Promise<Service> {
   return context.api().get(`/services/${encodeURIComponent(ref)}`)
@@ -81,6 +76,6 @@ function mountsOf(spec: JsonObject | ServiceSpec): readonly Mount[] {
   return (spec as ServiceSpec).TaskTemplate?.ContainerSpec?.Mounts ?? []
 }
 
-function printResponseWarnings({ stderr }: CliContext, answer: ServiceResponse | undefined): void {
+function printResponseWarnings({ stderr }: CliContext, answer: ServiceCreateResponse | undefined): void {
   for (const warning of answer?.Warnings ?? []) printError({ stderr }, warning)
 }

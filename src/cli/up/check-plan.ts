@@ -8,6 +8,7 @@ import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
@@ -374,10 +375,5 @@ async function interruptedServices(
 }
 
 function variablesOf(spec: ServiceSpec | undefined | null): ReadonlyMap<string, string | undefined> {
-  return new Map(
-    (spec?.TaskTemplate?.ContainerSpec?.Env ?? []).map(entry => {
-      const at = entry.indexOf('=')
-      return at < 0 ? [entry, undefined] : [entry.slice(0, at), entry.slice(at + 1)]
-    }),
-  )
+  return new Map((spec?.TaskTemplate?.ContainerSpec?.Env ?? []).map(splitPair))
 }

@@ -2,6 +2,7 @@ import type { DiskState } from '../../api/swarm/node-disk.ts'
 import { hostname, release } from 'node:os'
 import type { ContainerSummary, SystemInfo } from '../../api/engine/engine-json.ts'
 import { DOCKER_RELEASE } from '../../http/server/api-version.ts'
+import { nullIfEmpty } from '../../http/server/reply.ts'
 import type { DaemonConfig } from '../config/daemon-config.ts'
 import {
   backingFilesystem,
@@ -110,11 +111,6 @@ function backupWarnings(failure: string, folder: string): readonly string[] {
         `WARNING: The cluster is not saved to ${folder} (swarm-backup-dir) at its times: ${failure}. It is tried ` +
           'again by itself.',
       ]
-}
-
-/** Go encodes a list without items as null. */
-function nullIfEmpty<T>(list: readonly T[]): readonly T[] | null {
-  return list.length === 0 ? null : list
 }
 
 function containerCounts(

@@ -3,12 +3,13 @@
  */
 import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
+import { percentDecode } from '../../base/text/parse-values.ts'
 import { proxyFor } from '../../system/proxy-rules.ts'
 import { abortable } from '../../base/async/abort.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
 import { VERSION } from '../../base/version.ts'
 import { ProxyError, type RequestFailure } from './connection-error.ts'
-import { isLoopback, percentDecode, type Network } from './network.ts'
+import { isLoopback, type Network } from './network.ts'
 
 /** Reading a response body stops at this size. */
 const RESPONSE_BYTES_MAX = 64 * 1024

@@ -69,12 +69,3 @@ function destroyOnAbort<S extends Socket>(socket: S, signal: AbortSignal): S {
 export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d+){3}|\[?::1\]?)$/i.test(host)
 }
-
-/** Percent-decodes a part of a URL. Invalid input is kept, because people also write passwords unencoded. */
-export function percentDecode(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
-}

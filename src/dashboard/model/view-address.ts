@@ -1,3 +1,5 @@
+import { percentDecode } from '../../base/text/parse-values.ts'
+
 /** A view and its object, as the part of the URL after `#` names them: `#/service/shop_web`. */
 export interface ViewAddress {
   readonly view: string
@@ -6,7 +8,7 @@ export interface ViewAddress {
 
 export function readViewAddress(hash: string): ViewAddress {
   const [, view = '', encoded = ''] = /^#\/([^/?]*)\/?([^?]*)/.exec(hash) ?? []
-  const name = decoded(encoded)
+  const name = percentDecode(encoded)
   return view === 'files' ? redirectLegacyFiles(name) : { view, name }
 }
 
@@ -16,12 +18,4 @@ function redirectLegacyFiles(path: string): ViewAddress {
   if (kind === 'stack' || kind === 'new') return { view: 'stack-file', name }
   if (kind === 'config') return { view: 'config', name }
   return { view: kind === 'secret' ? 'secrets' : 'stacks', name: '' }
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
 }

@@ -1,9 +1,8 @@
 import { SOCKET_PROTOCOL, type Role } from '../../api/dashboard/access.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import type { Clock } from '../../base/clock.ts'
-import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { ApiRequest } from '../server/api-request.ts'
+import { requireWebSocket, type ApiRequest } from '../server/api-request.ts'
 import { CLOSE_TRY_LATER, type MessageSocket } from '../server/message-socket.ts'
 import type { Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
@@ -39,12 +38,7 @@ export class LiveFeed implements AsyncDisposable {
   }
 
   #upgrade(request: ApiRequest): Reply {
-    if (request.header('upgrade')?.toLowerCase() !== 'websocket')
-      throw new ShoalError(
-        'invalid-argument',
-        'not-a-websocket',
-        'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
-      )
+    requireWebSocket(request)
     const { role: given = 'admin' } = request.caller ?? {}
     const [role, name] = [given === 'deployer' ? 'viewer' : given, request.caller?.name() ?? '']
     return {

@@ -1,7 +1,7 @@
 import type { Duplex, Readable } from 'node:stream'
 import type { AttachOptions, LogOptions } from '../../api/engine/engine-calls.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { ApiRequest } from '../server/api-request.ts'
+import { requireWebSocket, type ApiRequest } from '../server/api-request.ts'
 import type { Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import { outputType } from '../server/stream-type.ts'
@@ -34,12 +34,7 @@ export function containerStreamRoutes(backend: ContainerStreamsBackend): readonl
       }
     }),
     route('GET', '/containers/{id}/attach/ws', async (request): Promise<Reply> => {
-      if (request.header('upgrade')?.toLowerCase() !== 'websocket')
-        throw new ShoalError(
-          'invalid-argument',
-          'not-a-websocket',
-          'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
-        )
+      requireWebSocket(request)
       const { stream } = await backend.attach(request.params.id ?? '', webSocketOptions(request))
       return { kind: 'websocket', stream }
     }),

@@ -8,22 +8,17 @@ import { empty, json, type Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import { outputType } from '../server/stream-type.ts'
 import type { Attachment } from './container-streams.ts'
-import { terminalSize } from './terminal-size.ts'
-
-interface Size {
-  readonly height: number
-  readonly width: number
-}
+import { terminalSize, type TerminalSize } from './terminal-size.ts'
 
 /** Implemented by the engine's Execs. */
 export interface ExecsBackend {
   create(containerRef: string, config: ExecConfig): Promise<{ readonly Id: string }>
   start(
     id: string,
-    options: { readonly detach: boolean; readonly tty: boolean; readonly size?: Size },
+    options: { readonly detach: boolean; readonly tty: boolean; readonly size?: TerminalSize },
   ): Promise<Attachment | undefined>
   inspect(id: string): Promise<Readonly<Record<string, unknown>>>
-  resize(id: string, size: Size): Promise<void>
+  resize(id: string, size: TerminalSize): Promise<void>
 }
 
 interface CreateBody {

@@ -3,6 +3,7 @@ import type { ServiceSpec as ServiceSpecJson } from '../../api/engine/swarm-json
 import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Random } from '../../base/random.ts'
+import { parseGoBoolean } from '../../base/text/parse-values.ts'
 import { adjustForVersion } from '../convert/adjust-for-version.ts'
 import { parseFilters } from '../convert/filters.ts'
 import { objectVersion } from '../convert/object-version.ts'
@@ -139,7 +140,7 @@ async function readSpec(
 
 function readInsertDefaults(text: string): boolean {
   if (text === '') return false
-  if (/^(1|t|true)$/i.test(text)) return true
-  if (/^(0|f|false)$/i.test(text)) return false
+  const parsed = parseGoBoolean(text)
+  if (parsed !== undefined) return parsed
   throw new ShoalError('invalid-argument', 'bad-parameter', `invalid value for insertDefaults: ${text.slice(0, 100)}`)
 }

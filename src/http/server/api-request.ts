@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import { ShoalError } from '../../base/errors.ts'
 import type { ShapeOf } from '../json/shape.ts'
 import type { Caller } from './caller.ts'
 import type { ClientVersion } from './client-version.ts'
@@ -25,4 +26,14 @@ export interface ApiRequest extends ClientVersion {
   json<T>(shape: ShapeOf<T>, bytesMax?: number): Promise<T>
   /** As json(), but undefined for an empty body. */
   optionalJson<T>(shape: ShapeOf<T>): Promise<T | undefined>
+}
+
+/** @throws ShoalError `not-a-websocket` */
+export function requireWebSocket(request: ApiRequest): void {
+  if (request.header('upgrade')?.toLowerCase() !== 'websocket')
+    throw new ShoalError(
+      'invalid-argument',
+      'not-a-websocket',
+      'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
+    )
 }

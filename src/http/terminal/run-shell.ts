@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import type { Backends } from '../backends.ts'
 import type { TerminalSize } from '../routes/terminal-size.ts'
-import type { ApiRequest } from '../server/api-request.ts'
+import { requireWebSocket, type ApiRequest } from '../server/api-request.ts'
 
 const SHELLS = ['bash', 'sh']
 /** Searched after the container's own PATH. */
@@ -128,12 +128,7 @@ async function exitOf({ execs, clock }: ShellDeps, execId: string): Promise<Term
 
 /** Reads the terminal's initial size. @throws ShoalError `not-a-websocket`, `bad-parameter` (invalid-argument) */
 export function readTerminalRequest(request: ApiRequest): TerminalSize {
-  if (request.header('upgrade')?.toLowerCase() !== 'websocket')
-    throw new ShoalError(
-      'invalid-argument',
-      'not-a-websocket',
-      'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
-    )
+  requireWebSocket(request)
   return sizeOf(request.query.integer('cols') ?? 80, request.query.integer('rows') ?? 24)
 }
 

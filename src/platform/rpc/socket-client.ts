@@ -9,6 +9,7 @@ import type { Duplex } from 'node:stream'
 import { DetailedError } from '../../base/detailed-error.ts'
 import { ShoalError, type ErrorKind } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
+import { percentDecode } from '../../base/text/parse-values.ts'
 import { ReadPace } from './read-pace.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
@@ -110,7 +111,7 @@ export class SocketClient implements Disposable {
     const note = (headers: IncomingHttpHeaders): void => {
       const { 'grpc-status': code, 'grpc-message': message = '', 'grpc-status-details-bin': details } = headers
       if (code === undefined) return
-      status = { code: code.toString(), message: readMessage(message.toString()), details: details?.toString() }
+      status = { code: code.toString(), message: percentDecode(message.toString()), details: details?.toString() }
     }
     // Reported by the reader below. Without a listener, the error would crash the process.
     call.on('error', () => undefined)
@@ -237,14 +238,6 @@ async function* arrivals(call: ClientHttp2Stream): AsyncIterable<Buffer> {
     } else if (arrived.end === undefined) await new Promise<void>(resolve => (arrived.wake = resolve))
     else if (arrived.end.error === undefined) return
     else throw arrived.end.error
-  }
-}
-
-function readMessage(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
   }
 }
 

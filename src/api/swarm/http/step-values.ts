@@ -1,5 +1,6 @@
 import { toPcre, type Pcre } from '../../../base/go-regexp/go-regexp-pcre.ts'
 import { templateParts } from '../../../base/go-regexp/go-regexp.ts'
+import { parseGoBoolean } from '../../../base/text/parse-values.ts'
 import type { HttpStep, Rewrite } from './http-step.ts'
 import { badLabelText, badValue, listOf, readHeaderName, readHeaderValue, readUrl, type Label } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'
@@ -26,8 +27,8 @@ export const COMPRESSED_TYPES: readonly string[] = [
 
 /** Go's strconv.ParseBool. */
 export function readFlag(label: Label): boolean {
-  if (/^(?:0|f|false)$/i.test(label.value.trim())) return false
-  if (/^(?:1|t|true)$/i.test(label.value.trim())) return true
+  const parsed = parseGoBoolean(label.value.trim())
+  if (parsed !== undefined) return parsed
   throw badValue(label, 'true or false')
 }
 

@@ -7,12 +7,13 @@ import type { BytesMessage } from '../../../api/generated/buildkit/filesync.ts'
 import { SSH_RPC } from '../../../api/generated/buildkit/methods.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { poll } from '../../../base/async/poll.ts'
+import { splitPair } from '../../../base/text/parse-values.ts'
 import { makeSocketFolder } from '../../../client/socket-folder.ts'
 import { frameOf, FrameReader } from '../../../platform/rpc/frames.ts'
 import type { SocketCall, SocketServer } from '../../../platform/rpc/socket-server.ts'
 import { isStartError, runProgram } from '../../../system/run-program.ts'
 import type { CliContext } from '../../cli-context.ts'
-import { badValue, splitPair } from '../../container/values.ts'
+import { badValue } from '../../container/values.ts'
 
 /** Requests to list keys and to sign. A build may not add, remove or lock keys. */
 const ALLOWED_REQUESTS: readonly number[] = [11, 13]

@@ -1,5 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { parseBinarySize } from '../../../base/human-size.ts'
+import { parseGoBoolean } from '../../../base/text/parse-values.ts'
 
 /** Parses the value of a setting from the command line and from daemon.json. Both throw `bad-daemon-config`. */
 export interface SettingType<T> {
@@ -31,8 +32,8 @@ export const SWITCH: SettingType<boolean> = {
   flagForm: 'switch',
   fromFlag: (words, name) => {
     const word = words.at(-1) ?? ''
-    if (/^(1|t|true)$/i.test(word)) return true
-    if (/^(0|f|false)$/i.test(word)) return false
+    const parsed = parseGoBoolean(word)
+    if (parsed !== undefined) return parsed
     throw badConfig(`invalid argument "${word}" for "--${name}" flag: give true or false`)
   },
   fromJson: (value, name) => {

@@ -1,6 +1,6 @@
 /** Parses, validates and redacts channel addresses. An address is a secret, so no error quotes it. */
 import { ShoalError } from '../../../base/errors.ts'
-import { percentDecode } from '../../../daemon/outbound/network.ts'
+import { percentDecode } from '../../../base/text/parse-values.ts'
 
 const ADDRESS_LENGTH_MAX = 2_000
 /** Shorter parts of an address are not redacted: they reveal nothing, and occur in many ordinary words. */

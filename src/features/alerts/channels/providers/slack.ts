@@ -1,5 +1,5 @@
+import { percentDecode } from '../../../../base/text/parse-values.ts'
 import { httpFailure, isInsecureUrl, sendRequest } from '../../../../daemon/outbound/http-request.ts'
-import { percentDecode } from '../../../../daemon/outbound/network.ts'
 import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Destination, Provider } from '../provider.ts'

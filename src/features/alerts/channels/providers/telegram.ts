@@ -1,3 +1,4 @@
+import { percentDecode } from '../../../../base/text/parse-values.ts'
 import {
   httpFailure,
   isInsecureUrl,
@@ -5,7 +6,6 @@ import {
   withRetryAfter,
   type HttpResponse,
 } from '../../../../daemon/outbound/http-request.ts'
-import { percentDecode } from '../../../../daemon/outbound/network.ts'
 import { badAddress, isHttp, parseHttpUrl, rejectUnknownOptions, type ParsedChannelUrl } from '../address.ts'
 import { composeText, type MessageText } from '../message-text.ts'
 import type { Provider } from '../provider.ts'

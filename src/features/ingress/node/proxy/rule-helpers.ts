@@ -1,3 +1,4 @@
+import type { HtpasswdUser } from '../../../../api/swarm/http/htpasswd.ts'
 import type { HttpRoute, HttpVerify } from '../../../../api/swarm/http/http-route.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
 import { authoritiesIn, type DesiredProxyState } from './ingress-state.ts'
@@ -44,12 +45,6 @@ export function varFoundCondition(variable: string): string {
   return `{ var(${variable}) -m found }`
 }
 
-/** Name and hashed password. */
-interface BasicAuthUser {
-  readonly name: string
-  readonly hash: string
-}
-
 /** How HAProxy talks to a backend's servers. */
 export interface Upstream {
   readonly protocol: HttpRoute['protocol']
@@ -68,7 +63,7 @@ export class SharedConfigCollector {
   readonly folder: string
   readonly files = new Map<string, string>()
   /** Lists of users, by their digest. */
-  readonly logins = new Map<string, readonly BasicAuthUser[]>()
+  readonly logins = new Map<string, readonly HtpasswdUser[]>()
   /** Forward authentication backends by name. */
   readonly authBackends = new Map<string, AuthBackend>()
 
