@@ -1,7 +1,6 @@
 import { hasCode, messageOf } from '../base/errors.ts'
-import { isUnknownRoute } from '../client/api-client.ts'
+import { isUnknownRoute, NeedsShoalError } from '../client/api-client.ts'
 import { DEFAULT_CONTEXT } from '../client/context-store.ts'
-import { hasText } from '../client/error-text.ts'
 import { currentContext } from '../client/resolve-endpoint.ts'
 import type { CliContext } from './cli-context.ts'
 import { errnoOf } from './file-error.ts'
@@ -22,7 +21,7 @@ export async function unselectedClusterHint(context: CliContext, error: unknown)
  * @returns a hint to append to the error if that engine does not support the command; else empty
  */
 export async function otherEngineHint(context: CliContext, error: unknown): Promise<string> {
-  const isLacking = isUnknownRoute(error) || (hasCode(error, 'not-supported') && hasText(error, 'needsShoal'))
+  const isLacking = isUnknownRoute(error) || error instanceof NeedsShoalError
   if (!isLacking) return ''
   const name = currentContext(context)
   if (name === DEFAULT_CONTEXT) return ''

@@ -385,3 +385,10 @@ export function isUnknownRoute(error: unknown): boolean {
 export function isOutOfSequence(error: unknown): boolean {
   return hasRemoteCode(error, 'out-of-sequence') || hasText(error, 'outOfSequence')
 }
+
+/** The command needs Shoal's managers, and the server is another engine. */
+export class NeedsShoalError extends ShoalError {
+  constructor(message: string) {
+    super('not-implemented', 'not-supported', message)
+  }
+}

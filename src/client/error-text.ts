@@ -33,8 +33,6 @@ const TEXTS = {
   portClosed: /TCP port/,
   /** A log search that found nothing: the clause about the nodes that could not be asked. */
   unsearchedNodes: /(; .*)/,
-  /** `not-supported`, from the command line itself. */
-  needsShoal: /only Shoal managers/,
 
   // OpenSSL and EC2.
   tlsFailure: /CERT|TLS|SSL|self-signed|EPROTO|certificate/i,

@@ -35,8 +35,16 @@ export interface StackModel {
   readonly decrypted?: readonly Texts[]
   /** Warnings about valid files, with their positions. */
   readonly warnings: Texts
+  /** The warnings about variables that are not set and have no default; absent if there are none. */
+  readonly unsetVariables?: readonly UnsetVariable[]
   /** The position of a value, or of the nearest known parent. */
   readonly placeOf: (path: KeyPath) => Place | undefined
+}
+
+export interface UnsetVariable {
+  readonly warning: string
+  /** In an env file, the "$" is often part of a password. */
+  readonly usedIn: 'stack-file' | 'env-file'
 }
 
 /** With `external`, the object exists already, and `name` is its name in the cluster. */

@@ -1,6 +1,7 @@
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL, COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { NeedsShoalError } from '../../client/api-client.ts'
 import type { CliContext } from '../cli-context.ts'
 
 /** The list filter for the objects of a stack. */
@@ -26,7 +27,7 @@ export async function isShoalServer(context: CliContext): Promise<boolean> {
 /** @throws ShoalError `not-supported` */
 export async function requireStackApi(context: CliContext): Promise<void> {
   if (await isShoalServer(context)) return
-  throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers support plans and revisions of stacks')
+  throw new NeedsShoalError('only Shoal managers support plans and revisions of stacks')
 }
 
 /** The API route of a stack. */

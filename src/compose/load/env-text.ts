@@ -35,7 +35,7 @@ export function dotEnvText(
   text: string,
   lookup: (name: string, above: Lookup) => string | undefined,
   report: ReportLine,
-  warn?: ReportLine,
+  warnUnset?: ReportLine,
 ): readonly EnvLine[] {
   const above = new Map<string, string>()
   const result: EnvLine[] = []
@@ -44,7 +44,7 @@ export function dotEnvText(
     // The variable is not named, since it may be the end of a password.
     const missing = (_: string, hasDefault: boolean): void => {
       if (!hasDefault)
-        warn?.(
+        warnUnset?.(
           line,
           `the value of ${name} has a variable that is not set and counts as empty; single quotes keep a "$"`,
         )

@@ -31,7 +31,7 @@ export function withEnvFiles(
     budget.spend({ values: 1, bytes: text.length }, 'environment files', start)
     const lookup = (name: string, above: Lookup): string | undefined =>
       budget.variable(environment[name] ?? above(name) ?? result[name], start)
-    const warn = warnIn(start.file, faults)
+    const warn = warnUnsetIn(start.file, faults)
     const lines = decrypted.lines(path, text, faults, (plain, report) => dotEnvText(plain, lookup, report, warn))
     for (const { name, value } of lines) {
       const found = value ?? environment[name]
@@ -90,7 +90,7 @@ function envFileLines(
       plain,
       (name, inFile) => budget.variable(inFile(name) ?? above.get(name) ?? host[name], start),
       report,
-      warnIn(start.file, faults),
+      warnUnsetIn(start.file, faults),
     )
   })
 }
@@ -115,6 +115,6 @@ const LITERAL_SYNTAX: readonly (readonly [pattern: RegExp, what: string])[] = [
   [/\$\{\w+\}/, 'variable'],
 ]
 
-function warnIn(file: string, faults: Faults): (line: number, message: string) => void {
-  return (line, message) => faults.warn({ file, line, column: 1 }, [], message)
+function warnUnsetIn(file: string, faults: Faults): (line: number, message: string) => void {
+  return (line, message) => faults.warnUnset({ file, line, column: 1 }, [], message, 'env-file')
 }

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { KeyPath, Place } from '../model.ts'
+import type { KeyPath, Place, UnsetVariable } from '../model.ts'
 import { pathText } from './yaml/tree.ts'
 
 /** Limit for reported errors. */
@@ -17,6 +17,7 @@ export class Faults {
   /** Error lines, deduplicated by position and message, because a YAML alias repeats its error at each use. */
   readonly #faults = new Map<string, string>()
   readonly #warnings = new Map<string, string>()
+  readonly #unsetVariables: UnsetVariable[] = []
   readonly #dropped = { faults: 0, warnings: 0 }
   readonly #conceal: Conceal
 
@@ -35,6 +36,16 @@ export class Faults {
   warn(place: Place | undefined, path: KeyPath, message: string): void {
     if (this.#warnings.size < KEPT_MAX) keep(this.#warnings, place, ...this.#conceal(path, message))
     else this.#dropped.warnings++
+  }
+  /** Warns of a variable that is not set and has no default. */
+  warnUnset(place: Place | undefined, path: KeyPath, message: string, usedIn: UnsetVariable['usedIn']): void {
+    const before = this.#warnings.size
+    this.warn(place, path, message)
+    if (this.#warnings.size > before)
+      this.#unsetVariables.push({ warning: lineOf(place, ...this.#conceal(path, message)), usedIn })
+  }
+  get unsetVariables(): readonly UnsetVariable[] {
+    return this.#unsetVariables
   }
   get count(): number {
     return this.#faults.size + this.#dropped.faults

@@ -145,7 +145,9 @@ class Attempt {
     places.keep(root, places.of(source))
     const { paths } = this.#decrypted
     const decrypted = paths.length === 0 ? {} : { decrypted: paths }
-    return { ...root, ...decrypted, warnings: this.faults.warnings, placeOf: path => places.find(root, path) }
+    const { warnings, unsetVariables } = this.faults
+    const unset = unsetVariables.length === 0 ? {} : { unsetVariables }
+    return { ...root, ...decrypted, ...unset, warnings, placeOf: path => places.find(root, path) }
   }
 
   /** Returns a test of whether `.env` would have supplied a variable's value, or, without a name, any variable's. */
@@ -221,7 +223,7 @@ class Attempt {
         this.faults.warn(place, path, `${name} is not set, and has its default; .env has it: --env-file reads that`)
       else if (!hasDefault && this.#files.isSealed)
         this.faults.add(place, path, `the variable ${name} is not set: write its value, or $$ for a dollar sign`)
-      else if (!hasDefault) this.faults.warn(place, path, `${name} is not set and counts as empty`)
+      else if (!hasDefault) this.faults.warnUnset(place, path, `${name} is not set and counts as empty`, 'stack-file')
   }
 }
 

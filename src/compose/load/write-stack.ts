@@ -9,7 +9,7 @@ const HIDDEN = '${DECRYPTED:?this value is from an encrypted file}'
 
 /** The model as plain data in the format of a stack file, without variables. */
 export function stackDocument(model: StackModel): Readonly<Record<string, unknown>> {
-  const { dialect, warnings: _, placeOf: __, decrypted: ___, ...content } = model
+  const { dialect, warnings: _, placeOf: __, decrypted: ___, unsetVariables: ____, ...content } = model
   const written = file.write?.(content) as Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>
   const sections = Object.entries(written).filter(
     ([key, section]) => key !== 'version' && (typeof section !== 'object' || Object.keys(section).length > 0),

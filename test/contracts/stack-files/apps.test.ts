@@ -21,7 +21,7 @@ test('stack files of well-known applications load, and their canonical files loa
     const model = await loadStack({ ...options, files: [app] })
     assert.ok(Object.keys(model.services).length > 0, app)
     const again = await loadStack({ ...options, files: ['-'], stdin: Buffer.from(writeStack(model)) })
-    const { warnings: _, placeOf: __, version: ___, ...content } = model
+    const { warnings: _, unsetVariables: _unset, placeOf: __, version: ___, ...content } = model
     const { warnings: ____, placeOf: _____, version: ______, ...content2 } = again
     assert.deepEqual(withoutRelative(content2), withoutRelative(content), app)
   }

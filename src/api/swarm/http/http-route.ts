@@ -73,6 +73,8 @@ export interface HttpRoutes {
   readonly routes: readonly HttpRoute[]
   /** Notes on labels that have no effect in Traefik either, or whose effect the ingress has anyway. */
   readonly warnings: readonly string[]
+  /** The entry of `warnings` which says that Traefik's labels define no HTTP router. */
+  readonly noRouterWarning?: string
   /**
    * Unsupported labels, which are ignored because 0.1.0 accepted them. Managers refuse them when newly added to a
    * service.

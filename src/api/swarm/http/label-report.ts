@@ -12,10 +12,17 @@ export class LabelReport {
   readonly #warnings = new Set<string>()
   readonly #unsupported = new Map<string, string>()
   readonly #newer = new Set<string>()
+  #noRouterWarning: string | undefined
 
   /** Warns about a label that has no effect in Traefik either, or asks for what the ingress does anyway. */
   note({ name }: Named, text: string): void {
     this.#warnings.add(`label ${shown(name)}: ${text}`)
+  }
+
+  /** Warns that Traefik's labels define no HTTP router. */
+  noteNoRouter(text: string): void {
+    this.#noRouterWarning = `label traefik.enable: ${text}`
+    this.#warnings.add(this.#noRouterWarning)
   }
 
   unsupported(label: Named, text: string): void {
@@ -42,6 +49,7 @@ export class LabelReport {
     return {
       routes,
       warnings: [...this.#warnings],
+      ...(this.#noRouterWarning === undefined ? {} : { noRouterWarning: this.#noRouterWarning }),
       unsupported: [...this.#unsupported].map(([name, text]) => ({ name, text })),
       newer: [...this.#newer].filter(name => !this.#unsupported.has(name)),
     }

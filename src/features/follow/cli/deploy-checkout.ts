@@ -28,8 +28,7 @@ import {
   missingImageFailure,
   successfulSyncResult,
   unchangedResult,
-  UNSET_IN_ENV_FILE_WARNING,
-  UNSET_VARIABLE_WARNING,
+  UnsetVariablesError,
 } from './sync-result.ts'
 import { changedContext, connectionLost, isOutage, openCluster } from '../../../cli/up/connection.ts'
 import { findSource, type Source } from '../../../cli/up/source.ts'
@@ -185,12 +184,13 @@ function rejectIncompleteCheckout({ tree, unfetched }: DeployRequest, inputs: Co
  * Turns warnings about unset variables into an error. Nobody reads the warnings of an unattended deployment, and a
  * git-ignored `.env` would blank every password.
  */
-function rejectUnsetVariables({ warnings }: StackModel): void {
-  const unset = warnings.filter(warning => warning.includes(UNSET_VARIABLE_WARNING))
-  const remedy = unset.some(warning => warning.includes(UNSET_IN_ENV_FILE_WARNING))
+function rejectUnsetVariables({ unsetVariables = [] }: StackModel): void {
+  const unset = unsetVariables.map(({ warning }) => warning)
+  const isInEnvFile = unsetVariables.some(({ usedIn }) => usedIn === 'env-file')
+  const remedy = isInEnvFile
     ? `A followed stack refuses that. Put a value that contains a "$", such as a password hash, in single quotes`
     : 'A followed stack refuses that: commit the .env, encrypted, or write ${NAME:-} for an empty value'
-  if (unset.length > 0) throw new ShoalError('invalid-argument', 'bad-stack-file', [...unset, remedy].join('\n'))
+  if (unset.length > 0) throw new UnsetVariablesError([...unset, remedy].join('\n'), isInEnvFile)
 }
 
 /** Rejects builds that ask for the registry credentials: build args and secrets can read this command's environment. */

@@ -15,10 +15,6 @@ const TRANSIENT_ERROR_PATTERN =
 const RUN_STEP_FAILED_PATTERN = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
-/** Text that identifies the warning of `shoal up` about an unset variable. */
-export const UNSET_VARIABLE_WARNING = ' is not set and counts as empty'
-/** Identifies the unset-variable warning for a line of an env file, where the "$" is often part of a password. */
-export const UNSET_IN_ENV_FILE_WARNING = ` has a variable that${UNSET_VARIABLE_WARNING}`
 const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
   variables: 'A variable that had a value is no longer set.',
@@ -29,6 +25,15 @@ const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
 }
 const AGE_KEY_ERROR_MARKER = '(from SHOAL_AGE_KEY)'
 const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }
+
+/** The commit's files use variables that are not set. */
+export class UnsetVariablesError extends ShoalError {
+  readonly isInEnvFile: boolean
+  constructor(message: string, isInEnvFile: boolean) {
+    super('invalid-argument', 'bad-stack-file', message)
+    this.isInEnvFile = isInEnvFile
+  }
+}
 
 export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
 
@@ -55,9 +60,9 @@ export function explainFailure(error: unknown): Failure {
         : // Build steps may download files, so this failure can be transient too.
           { reason: 'A build has failed.', retry: 'twice' }
     case 'bad-stack-file': {
-      if (text.includes(UNSET_IN_ENV_FILE_WARNING))
+      if (error instanceof UnsetVariablesError && error.isInEnvFile)
         return { reason: 'A value in an environment file has a "$" that is read as a variable. Single quotes keep it.' }
-      if (text.includes(UNSET_VARIABLE_WARNING))
+      if (error instanceof UnsetVariablesError)
         return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
       if (text.includes(AGE_KEY_ERROR_MARKER))
         return { reason: "A file is not encrypted for the stack's age recipient." }

@@ -275,7 +275,7 @@ function labelProblems(
       ),
     ),
     ...read.warnings
-      .filter(warning => note === undefined || !warning.startsWith('label traefik.enable:'))
+      .filter(warning => note === undefined || warning !== read.noRouterWarning)
       .map(warning => problem('hint', warning, `if that is not what you want, change the labels: ${change}`)),
   ]
 }

@@ -2,6 +2,7 @@ import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { closest } from '../../../base/text/closest.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
+import { NeedsShoalError } from '../../../client/api-client.ts'
 import { routesOfHost, type IngressStatus } from '../model.ts'
 import { isShoalServer } from '../../../cli/stack/stack-services.ts'
 
@@ -11,8 +12,7 @@ import { isShoalServer } from '../../../cli/stack/stack-services.ts'
  * @throws ShoalError `not-supported` for Docker's managers
  */
 export async function fetchIngressStatus(context: CliContext, connect = false): Promise<IngressStatus> {
-  if (!(await isShoalServer(context)))
-    throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
+  if (!(await isShoalServer(context))) throw new NeedsShoalError('only Shoal managers have an HTTP ingress')
   return context.api().get('/shoal/ingress', { connect })
 }
 

@@ -56,7 +56,7 @@ export function readTraefikLabels(
   if (fronts.length === 0) {
     const missing = 'no router; add traefik.http.routers.NAME.rule=Host(`app.example.com`)'
     if (config.services.size > 0) throw badLabelText({ name: 'traefik.enable' }, missing)
-    report.note({ name: 'traefik.enable' }, missing)
+    report.noteNoRouter(missing)
     return []
   }
   middlewares.noteUnused()
