@@ -15,7 +15,6 @@ const RENEWALS_AT_ONCE = 30
 const NEXT_BATCH_MS = 3_000
 const BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
 
-/** Dependencies of RootRotation. */
 export interface RootRotationDeps {
   readonly store: ObjectStore
   readonly clock: Clock

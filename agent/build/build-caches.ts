@@ -106,7 +106,7 @@ export function chooseCaches(
   return chosen
 }
 
-/** The size at which a prune stops; below 0 for none. */
+/** The cache size at which a prune stops; negative if there is no such limit. */
 function targetOf(
   usedBytes: number,
   { keepBytes, maxUsedBytes = 0, minFreeBytes = 0, freeBytes }: PruneCriteria,

@@ -6,8 +6,8 @@ import { CLASSIC_LANGUAGE, type LanguageRules } from '../dockerfile/language-rul
  */
 export interface Dialect extends LanguageRules {
   /**
-   * Copies from the context and new directories belong to root. `--chown` needs names that exist, takes the group of
-   * the user's name, and does not apply to an archive.
+   * Copies from the context and new directories belong to root. `--chown` needs names that exist, defaults to the group
+   * named like the user, and does not apply to an archive.
    */
   readonly copiesAsRoot: boolean
   /**
@@ -19,7 +19,7 @@ export interface Dialect extends LanguageRules {
   readonly copiesByArchive: boolean
   /** ADD downloads at every build, and takes the server's name for the file where the URL has none. */
   readonly downloadsAnew: boolean
-  /** `COPY --link` copies onto the files below, as any other COPY. */
+  /** `COPY --link` behaves like a plain COPY. */
   readonly ignoresLink: boolean
   /** A directory that WORKDIR creates is owned by root, not by the current USER. */
   readonly workdirAsRoot: boolean

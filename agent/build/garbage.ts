@@ -32,7 +32,6 @@ export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheL
   }
 }
 
-/** The state at the time of a garbage collection. */
 export interface GarbageCollectionRun {
   readonly records: number
   readonly nowMs: number

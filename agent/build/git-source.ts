@@ -12,7 +12,6 @@ import { TEXT as WITH_HEADER } from './with-git-header.sh.js'
 export interface GitOptions {
   readonly processes: Pick<KernelProcesses, 'run'>
   readonly signal: AbortSignal
-  /** Keeps the folder `.git`. */
   readonly keepsGitDir: boolean
   /** Socket of an SSH agent, for repositories that need one. */
   readonly agentSocket?: string | undefined
@@ -106,7 +105,7 @@ class Git {
     return code === 0 ? '' : stderr || `status ${code}`
   }
 
-  /** The name of a fetched branch, tag or commit. */
+  /** Resolves a branch, tag or commit to its local ref name. Undefined if it was not fetched. */
   async find(ref: string): Promise<string | undefined> {
     const names = COMMIT.test(ref)
       ? [ref]

@@ -21,7 +21,7 @@ export class LeaderLink implements VolumeLeader, AsyncDisposable {
   readonly #address: () => string
   #client: RpcClient | undefined
 
-  /** @param address empty before the first session */
+  /** @param address returns the manager's address, or '' before the first session */
   constructor(dialer: RpcDialer, address: () => string) {
     this.#dialer = dialer
     this.#address = address

@@ -14,7 +14,7 @@ import { Wakeup } from '../../src/base/async/wakeup.ts'
 import type { VolumeLeader } from './leader-link.ts'
 import type { Mounter } from './volume-mounter.ts'
 
-/** Interval of checks for stopped containers. */
+/** Delay between attempts to release a volume, such as while its containers are still stopping. */
 const RETRY_MS = 250
 /** Backoff between polls while no manager responds. */
 const POLL_BACKOFF = { baseMs: 250, maxMs: 2_000 }
@@ -29,7 +29,7 @@ export interface NodeVolumesDeps {
   readonly logger: Logger
 }
 
-/** A task that is being created or started with these volumes, so that it may not show as running yet. */
+/** Blocks the release of these volumes while a task is created or started, and so does not show as running yet. */
 interface Hold {
   readonly taskId: string
   readonly assignments: readonly VolumeAssignment[]
@@ -56,7 +56,7 @@ export class NodeVolumes implements AsyncDisposable {
     this.#changed = new Wakeup(deps.clock)
   }
 
-  /** Starts to poll the leader; idempotent. Nodes without CSI never do. */
+  /** Starts to poll the leader; idempotent. Never called on a node without CSI. */
   startPolling(): void {
     if (this.#isPolling) return
     this.#isPolling = true

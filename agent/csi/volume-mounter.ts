@@ -33,7 +33,7 @@ export interface VolumeMounterDeps {
   readonly plugins: Pick<EnabledPlugins, 'list'>
   readonly callCsi: CallCsi
   readonly mounts: Pick<KernelMounts, 'under'>
-  /** Keys under "csi/". */
+  /** Stores a record of each mounted volume, under keys that start with "csi/". */
   readonly kv: KvStore
 }
 
@@ -114,7 +114,7 @@ export class VolumeMounter implements Mounter {
       await call(NODE_RPC.nodeUnstageVolume, { volumeId, stagingTargetPath }).catch(unlessDeleted)
     const [left] = paths.flatMap(path => this.#deps.mounts.under(path))
     if (left !== undefined) throw unfit(`the plugin ${record.driver} did not unmount ${left}`)
-    // Never recursive, and the plugin may have removed them.
+    // Never remove recursively. Errors are ignored, because the plugin may have removed the folders itself.
     await Promise.allSettled(paths.map(path => rmdir(path)))
     await this.#deps.kv.batch([{ kind: 'delete', key: KEY_PREFIX + id }])
     this.#records.delete(id)

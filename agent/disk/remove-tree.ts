@@ -7,7 +7,7 @@ const BATCH = 16
 
 const SLASH = Buffer.from('/')
 const ENTRIES_MAX = 50
-/** Releasing the space of larger files takes the file system a while. */
+/** Size limit of a tree for removeSmall(): freeing more space would block the event loop noticeably. */
 const BYTES_MAX = 1 << 20
 
 interface Level {

@@ -3,7 +3,7 @@ import { dockerfileError, typoHint } from './dockerfile-error.ts'
 /** The flags that an instruction takes: "--name=value" once or several times, or "--name[=false]". */
 export type FlagKinds = Readonly<Record<string, 'value' | 'values' | 'switch'>>
 
-/** Flags of an instruction, checked against those that it takes. */
+/** An instruction's flags, validated against its FlagKinds. */
 export class Flags {
   readonly #values = new Map<string, string[]>()
 

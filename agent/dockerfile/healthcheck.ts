@@ -5,7 +5,6 @@ import { Flags } from './flags.ts'
 import type { DockerfileNode } from './parse-dockerfile.ts'
 import { jsonWords, splitFirstWord } from './split-instruction.ts'
 
-/** Maps the duration flags to HealthConfig fields. */
 const TIMES = {
   interval: 'Interval',
   timeout: 'Timeout',

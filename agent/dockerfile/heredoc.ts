@@ -7,7 +7,7 @@ export interface Heredoc {
   readonly name: string
   /** The text, with leading tabs stripped if the marker is "<<-". */
   readonly content: string
-  /** Its text as written. */
+  /** The text as written, including leading tabs. */
   readonly raw: string
   /** Whether variables are expanded: false when the delimiter is quoted. */
   readonly expand: boolean

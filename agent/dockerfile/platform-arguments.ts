@@ -2,7 +2,6 @@
 export interface BuildTarget {
   /** The builder's platform, such as "linux/amd64". */
   readonly buildPlatform: string
-  /** The image's platform. */
   readonly targetPlatform: string
   /** The target stage's name; '' for an unnamed last stage. */
   readonly stage: string

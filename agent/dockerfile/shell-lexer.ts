@@ -19,7 +19,7 @@ export interface LexerMode {
   readonly keepsQuoting?: boolean
 }
 
-/** Limit on ${…} within each other. */
+/** Limit on the nesting depth of ${…}. */
 const NESTING_MAX = 100
 
 const NAME = /\p{Nd}+|[@*#?\-$!]|[\p{L}\p{Nd}_]*/uy
@@ -41,7 +41,7 @@ export class ShellLexer {
   #depth = 0
   #isQuoted = false
 
-  /** @param variables undefined leaves them as they are written */
+  /** @param variables if undefined, references such as $x are left unexpanded */
   constructor(text: string, variables: Variables | undefined, mode: LexerMode, budget: Budget) {
     this.#text = text
     this.#variables = variables

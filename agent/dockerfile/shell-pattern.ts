@@ -34,7 +34,7 @@ export class ShellPattern {
     return chars.slice(0, chars.length - length).join('')
   }
 
-  /** Replaces the first match, or all. An empty one right after another does not count. */
+  /** Replaces the first match, or all matches. An empty match directly after another match is skipped. */
   replace(value: string, replacement: (match: string) => string, all: boolean): string {
     const chars = this.#charsOf(value)
     let result = ''

@@ -12,7 +12,9 @@ export interface SourceRange {
   readonly end: { readonly line: number }
 }
 
-/** A longer instruction gets a single range, since every finding and argument repeats its location. */
+/**
+ * An instruction with more lines than this gets a single range, since every finding and argument repeats its location.
+ */
 const RANGES_MAX = 100
 
 export function locationOf({ line, endLine }: Pick<DockerfileNode, 'line' | 'endLine'>): SourceLocation {

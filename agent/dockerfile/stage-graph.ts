@@ -28,7 +28,7 @@ export function baseIndexes(stages: readonly ReadStage[], names: readonly string
   })
 }
 
-/** The stages that one is based on or copies from, and itself. */
+/** The indexes of `wanted` and of all stages that it is based on or copies from, directly or indirectly. */
 export function reachableStages(
   stages: readonly ReadStage[],
   wanted: number,

@@ -22,7 +22,6 @@ export interface EngineBuilder extends Builder {
   restore(): Promise<void>
 }
 
-/** The parts of the engine that a builder uses. */
 export interface BuilderParts {
   readonly containers: Containers
   readonly steps: Pick<StepExecutor, 'run'>

@@ -36,7 +36,7 @@ export class StartLimiter {
     })
   }
 
-  /** Resolves when the work ends or exceeds TURN_MS. */
+  /** Resolves when the work ends or exceeds SLOW_WORK_MS. */
   async #untilDoneOrSlow(work: Promise<unknown>): Promise<void> {
     const ended = new AbortController()
     const end = (): void => ended.abort(new Error('the work has ended'))

@@ -34,7 +34,7 @@ export class FakeWireGuard implements WireGuard {
       if ('isRemoved' in peer) this.devices.get(name)?.delete(peer.publicKey)
       else this.devices.get(name)?.set(peer.publicKey, peer)
   }
-  /** Linux binds the port, and reports a conflict, only when the device is brought up. */
+  /** Called when a device is brought up: only then does Linux bind its port and report a conflict. */
   goesUp(name: string): void {
     const port = this.#ports.get(name)
     if (port !== undefined && this.takenPorts.has(port))

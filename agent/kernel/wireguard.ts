@@ -12,7 +12,7 @@ export interface WireGuard {
   create(into: string, name: string): Promise<void>
   /**
    * Configures a device. Peers that `settings` does not name are not changed.
-   * @throws `address-in-use` (conflict): the port
+   * @throws `address-in-use` (conflict) if the listen port is taken
    */
   configure(netns: NetnsPath, name: string, settings: WireGuardSettings): Promise<void>
   peers(netns: NetnsPath, name: string): Promise<readonly WireGuardPeer[]>

@@ -145,7 +145,7 @@ export class ContainerConnections {
     if (isRunning) this.#deps.emit('disconnect', { ...network, container: container.id })
   }
 
-  /** Endpoints of a stopped container with one more. If it has one on that network, the settings are merged. */
+  /** A stopped container's endpoints, plus one on `network`. If it already has one there, the settings are merged. */
   #withEndpoint(
     container: NetworkedContainer,
     network: Identified,

@@ -12,8 +12,8 @@ export type KnownNetwork = { readonly id: string; readonly name: string; readonl
 )
 
 /**
- * Looks up the networks on this host by name or id. If a local network and an overlay have the same name, it means the
- * overlay.
+ * Looks up the networks on this host by name or id. If a local network and an overlay have the same name, the overlay
+ * wins.
  */
 export class KnownNetworks {
   readonly #registry: NetworkRegistry

@@ -30,7 +30,9 @@ export interface Networks {
   pathMtu?(): number | undefined
   /** Warnings for `docker info` about problems that cut containers off. */
   warnings?(): readonly string[]
-  /** Restores host settings that other programs have changed. The kernel has no event for them, so call it often. */
+  /**
+   * Restores host settings that other programs have changed. The kernel reports no such changes, so call this often.
+   */
   repairHost?(): Promise<void>
   /** Why this host cannot forward external clients to containers; undefined if it can. */
   hostProblem?(): string | undefined

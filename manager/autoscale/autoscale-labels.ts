@@ -28,7 +28,7 @@ export interface MetricQuery {
 export interface AutoscaleSettings {
   readonly least: number
   readonly most: number
-  /** Target in percent of the task's limit; see `baseOf()`. */
+  /** Target in percent of the task's limit; see `usageBaseOf()`. */
   readonly cpuPercent: number | undefined
   readonly memoryPercent: number | undefined
   readonly query: MetricQuery | undefined

@@ -7,7 +7,7 @@ const EPSILON = 1e-9
 /** Scaling up at most doubles the replicas, or adds this many if that is more. */
 const STEP_UP_MIN = 4
 
-/** A metric, and the replicas that would bring it to its target; undefined if there is no data. */
+/** A metric's description, and the replicas that would bring it to its target (undefined without data). */
 export interface Reading {
   readonly text: string
   readonly wanted: number | undefined

@@ -32,7 +32,7 @@ export function pausedStatus({ updateStatus: status, spec }: Service, isPause: b
     state: isRollback ? 'rollback-started' : 'updating',
     message: `${what} in progress`,
     progressAtMs: nowMs,
-    // Otherwise the failures that paused it would pause it again at once.
+    // Otherwise the same failures would pause the update again at once.
     ...(pausedByUser !== true && { failuresAcceptedAtMs: nowMs }),
     // Keep only the acceptance: the error-rate results are stale, as no responses are counted during a pause.
     ...(isAccepted && { responses: { failing: [], doubted: 0, isOldFailing: false, isAccepted } }),

@@ -17,7 +17,6 @@ import {
 import { createRootCa, crossSign, haveSameKey, readRootCa, type RootCaKeyPair } from '../../src/ca/root-ca.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Dependencies of planRoot. */
 export interface RootPlanDeps {
   readonly clock: Clock
   readonly random: Random

@@ -5,7 +5,7 @@ import type { ObjectKind, ObjectStore, StoreChange } from '../store/object-store
 
 /** Kinds of object that the cluster itself updates, besides users. */
 const CLUSTER_UPDATED_KINDS: readonly ObjectKind[] = ['service', 'node', 'cluster']
-/** Retries when the cluster writes to the object during the update. */
+/** Attempts at an update, including the first, while the cluster keeps writing to the object. */
 const TRIES_MAX = 5
 
 /**

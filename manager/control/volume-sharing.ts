@@ -42,8 +42,9 @@ export function volumeUses(view: StoreView, service: Service): readonly (readonl
 }
 
 /**
+ * The reasons why a stored service shares its volumes unsafely.
  * @param leftBehind ids of services that the stack file of this deployment no longer has
- * @returns the reasons, in the same words from the side of either service
+ * @returns the reasons, worded identically whichever of two conflicting services is checked
  */
 export function sharingProblems(view: StoreView, serviceId: string, leftBehind: readonly string[] = []): string[] {
   const service = view.get('service', serviceId)

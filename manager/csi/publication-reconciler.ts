@@ -100,7 +100,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
 }
 
 function releaseUnused(publication: Publication, nowMs: number, lingerMs: number): Publication {
-  // The node has not seen it, but a ControllerPublishVolume may have taken effect.
+  // The node has not seen this publication, but a ControllerPublishVolume may have taken effect.
   if (publication.state === 'pending-publish') return moveTo(publication, 'pending-controller-unpublish')
   if (publication.state !== 'published') return publication
   const idleSinceMs = publication.idleSinceMs || nowMs

@@ -198,7 +198,7 @@ function hasChange({ endpoints }: SharedTable, { task, isWithdrawn }: Wait): boo
   return isWithdrawn ? endpoint?.ready !== true : endpoint !== undefined
 }
 
-/** Includes unknown and disconnected nodes: they go on balancing while they look for this leader. */
+/** Includes unknown and disconnected nodes: they keep load balancing while they reconnect to this leader. */
 function isUp({ status }: Node): boolean {
   return status !== undefined && status.state !== 'down'
 }

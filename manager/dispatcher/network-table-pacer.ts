@@ -16,7 +16,7 @@ const LAG_MAX_MS = 12_000
 const LAG_MEMORY_MS = 60_000
 /** From this many receivers on, tables are also spaced by the time that the nodes take to apply them. */
 const MANY_NODES = 8
-/** The spacing as a multiple of that time, so that tables take a quarter of a node's time at most. */
+/** The spacing as a multiple of the nodes' apply time, so that tables take at most a quarter of a node's time. */
 const APPLY_SPACING = 4
 
 export interface NetworkTablePacerDeps {

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../src/base/clock.ts'
 
 /** A node counts as delayed for this long. */
 const DELAY_WINDOW_MS = 60_000
-/** Fewer delayed nodes say nothing about the others. */
+/** Fewer delayed nodes than this never count as an overload. */
 const DELAYED_NODES_MIN = 6
 const DELAYED_SHARE_MIN = 0.1
 /** An overload extends a deadline to this multiple at most. */

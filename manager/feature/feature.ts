@@ -15,7 +15,6 @@ import type { VolumeInventories } from '../store/volume-inventories.ts'
 import type { TroubleHooks } from '../troubles/finding.ts'
 import type { Rpc } from './rpc.ts'
 
-/** The dependencies that a manager provides to its features. */
 export interface FeatureParts {
   readonly nodeId: string
   readonly store: ObjectStore

@@ -20,7 +20,7 @@ const PART_ROWS = 2_000
 /** Raft status by node id. */
 export type Managers = ReadonlyMap<string, ManagerStatus>
 
-/** All rows, and the events of `history`. Lazy, in parts. */
+/** Yields all rows, and the events of `history`, in chunks. */
 export function* allRows(view: StoreView, history: readonly StoreChanges[], managers: Managers): Iterable<RowChanges> {
   const tasks = view.list('task')
   // Failed tasks are kept for longer than the history of changes.
@@ -32,7 +32,7 @@ export function* allRows(view: StoreView, history: readonly StoreChanges[], mana
 }
 
 /**
- * The rows that `history` touched, as they are in `view`. Lazy, in parts.
+ * Yields, in chunks, the rows that `history` touched, as they are in `view`.
  * @param nodeIds further nodes, whose raft status has changed
  */
 export function* changedRows(

@@ -24,7 +24,7 @@ export class ManagerStates {
   #hasAnswer = false
 
   /**
-   * @param own the managers as this one sees them, used until the leader answers
+   * @param localStatuses the managers as this one sees them, used until the leader answers
    * @param list the nodes of the managers, with their status at the leader
    */
   constructor(clock: Clock, own: Managers, list: () => Promise<readonly Node[]>) {

@@ -26,7 +26,7 @@ const REPORT_MS = 2_000
 
 /** The tasks that the service could fall back on. There are none once the new version has proved itself. */
 export class Fallback {
-  /** There are outdated tasks, and the new version has not proved itself. */
+  /** True while there are outdated tasks and the new version has not proved itself. */
   readonly isNeeded: boolean
   readonly #plan: ServicePlan
   readonly #ids: ReadonlySet<string>

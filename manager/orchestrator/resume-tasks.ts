@@ -15,7 +15,7 @@ export function resumeTasks(tx: StoreTx, node: Node): void {
     const service = tx.get('service', task.serviceId)
     if (service === undefined || !isGivenUp(task, node) || !isWanted(service, task, node)) continue
     if (volumeHold(tx, task) === 'stop') continue
-    // Its node was asked to unmount its cluster volumes, which cannot be taken back.
+    // The node was told to unmount the task's cluster volumes, and that request cannot be cancelled.
     if (task.clusterVolumes !== undefined) continue
     const others = tx.tasksOfService(service.id).filter(other => isInPlaceOf(other, task))
     if (others.some(isTaskServing)) continue

@@ -21,7 +21,7 @@ export function hasDoubtedTasks(plan: ServicePlan): boolean {
   return isChecked(plan) && (plan.service.updateStatus?.responses?.doubted ?? 0) > 0
 }
 
-/** The status message of an update that must neither take a further slot nor complete; undefined if it may. */
+/** The status message of an update that HTTP errors keep from advancing or completing; otherwise undefined. */
 export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfig): string | undefined {
   const { responses, dirtySlotsTotal = 0 } = plan.service.updateStatus ?? {}
   if (responses === undefined || !isChecked(plan)) return undefined
@@ -49,7 +49,7 @@ export function slotsBeforePause({ service }: ServicePlan, split: readonly Updat
   return pauseAfter === 0 ? Infinity : Math.max(0, pauseAfter - split.filter(({ clean }) => clean.length > 0).length)
 }
 
-/** Pauses after the monitor period of the new tasks: one that fails at once must fail the update, not wait in it. */
+/** Pauses the update once its new tasks have passed the monitor period, so that an early crash fails it instead. */
 export function pauseAsAsked(
   plan: ServicePlan,
   { own, slots, left }: { readonly own: readonly Task[]; readonly slots: number; readonly left: number },

@@ -80,10 +80,9 @@ export function acceptWithoutUpdate(plan: ServicePlan, split: readonly UpdateSlo
 }
 
 /**
- * Fails a running update in which no new task was created or began to serve within the progress timeout. A task that
- * is initialising its data has no deadline.
- * @param own the tasks of this update
- * @param awaited the other services that it waits for
+ * Fails a running update in which no new task was created or began to serve within the progress timeout. A task that is
+ * initialising its data has no deadline.
+ * @param awaited the other services that the update waits for
  */
 export function enforceDeadline(
   plan: ServicePlan,

@@ -50,7 +50,6 @@ interface BegunCompaction {
   isSettled: boolean
 }
 
-/** Dependencies of ReadyLoop. */
 export interface ReadyLoopOptions {
   readonly node: RawNode
   readonly log: RaftLogStore

@@ -55,7 +55,7 @@ export class Ticker implements Disposable {
     if (this.#planned > 1 && (role === 'leader' || leader === 0)) this.#plan(1)
   }
 
-  /** Call it before the core gets the message. */
+  /** Records when the leader was last heard, and how late. Call it before the Raft core gets the message. */
   hearing({ type, from, term }: Message): void {
     const { node, time, clock } = this.#options
     if ((type !== 'MsgHeartbeat' && type !== 'MsgApp') || term < node.raft.term) return

@@ -10,17 +10,14 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { BACKUP_SCHEDULE_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import { parseSchedule, type Schedule } from './cron-schedule.ts'
 
-/**
- * Default delay up to which a missed run is made up for: useful after a short outage, but not for last night's backup
- * at noon.
- */
+/** How late a missed run may still start by default: after a short outage, but not last night's backup at noon. */
 const CATCH_UP_MS = 3_600_000
 
 /** Schedule settings from a service's labels. */
 export interface ScheduleSettings {
   readonly text: string
   readonly nextAfter: Schedule
-  /** Skip a run while the previous one is still running; by default it replaces that. */
+  /** Skip a run while the previous one is still running. By default the new run replaces the old one. */
   readonly skipsRunning: boolean
   readonly replicas: number
   /** Longest delay of a run that was missed while no manager could start it. */

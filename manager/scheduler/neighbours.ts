@@ -19,7 +19,7 @@ export class Neighbours {
     this.#loads = loads
   }
 
-  /** @param within a label, or "" for the node alone */
+  /** @param topologyLabel the node label whose value groups nodes, or "" for the node alone */
   count(load: NodeLoad, within: string, serviceId: string): number {
     if (within === '') return load.tasksOfService(serviceId)
     return this.#placesOf(within).get(placeOf(load.node, within))?.get(serviceId) ?? 0

@@ -9,7 +9,7 @@ import { isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-m
 import type { StoreView } from '../store/object-store.ts'
 
 export interface TiedServices {
-  /** The names of all their sticky volumes. */
+  /** The names of the sticky volumes of all services in the group. */
   readonly volumes: readonly string[]
   /** Whether a node meets the constraints of all these services. */
   readonly suits: (node: Node) => boolean

@@ -62,7 +62,6 @@ function isConcerned(change: StoreChange, view: StoreView): boolean {
   return service !== undefined && rebalanceMsOf(service, view.cluster()) !== undefined
 }
 
-/** Whether the task is being moved. */
 function isMoving(task: Task): boolean {
   return task.move !== undefined && occupiesSlot(task) && !isTerminal(stateOf(task))
 }

@@ -21,7 +21,6 @@ const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/
 /** Size limit of a stack file. Each revision keeps one. */
 const FILE_BYTES_MAX = 2 ** 20
 
-/** The result of applying a request to a stack. */
 export interface AppliedStack extends Pick<
   StackRevision,
   'cause' | 'message' | 'file' | 'commit' | 'origin' | 'rollbackTo' | 'inputs'

@@ -39,7 +39,10 @@ export function changeStack(
   return { changes: applied.changes, base: last?.number ?? 0 }
 }
 
-/** Begins a revision, unless the stack is as before. An unchanged request takes over a revision that still runs. */
+/**
+ * Begins a revision, unless the stack is unchanged and its newest revision is running or has succeeded. An unchanged
+ * request may give a running revision its failure policy.
+ */
 function recordChange(
   tx: StoreTx,
   request: ChangeStackRequest,

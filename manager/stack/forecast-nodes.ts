@@ -20,7 +20,7 @@ import type { VolumeInventories } from '../store/volume-inventories.ts'
 /**
  * The services whose tasks would have nowhere to go if nodes got these specs. All displaced tasks are placed together,
  * so two that need the same room do not both count as safe.
- * @param tx a rehearsal, which cannot be used for anything else afterwards
+ * @param tx a dry-run transaction, which cannot be used for anything else afterwards
  */
 export function forecastNodes(
   tx: StoreTx,

@@ -18,7 +18,7 @@ import { forecastVolumes, newVolumes, type TaskForecast } from './forecast-volum
 /**
  * Adds to service changes how many tasks will end, where new ones would be placed if all started at once, and what
  * happens to their data.
- * @param tx a rehearsal with the changes applied, which cannot be used for anything else afterwards
+ * @param tx a dry-run transaction with the changes applied, which cannot be used for anything else afterwards
  */
 export function forecast(
   tx: StoreTx,

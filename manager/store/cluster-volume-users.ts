@@ -5,8 +5,8 @@ import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 
 /**
- * Whether the task keeps its cluster volumes on its node. One that was given up on a silent node does not: the node is
- * asked to unmount them, and they stay published until it has.
+ * Whether the task keeps its cluster volumes on its node. A task that should stop on an unreachable node does not: the
+ * node is asked to unmount the volumes, which stay published until it has.
  */
 export function keepsClusterVolumes(view: StoreView, task: Task): boolean {
   if (task.clusterVolumes === undefined || !occupiesNode(task)) return false

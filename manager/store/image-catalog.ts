@@ -188,7 +188,7 @@ export function usedIn(view: StoreView): (image: PushedImage) => boolean {
     keys.has(`${repository}@${digest}`) || (!superseded && keys.has(`${repository}:${tag}`))
 }
 
-/** Names of the services that need such an image. */
+/** Names of the services with an image for which `isWanted` is true. */
 function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) => boolean): readonly string[] {
   return specs.flatMap(({ task, annotations }) => (imagesOfTask(task).some(isWanted) ? [annotations?.name ?? ''] : []))
 }

@@ -53,8 +53,8 @@ export function requireOfManagers(tx: StoreTx, ability: Ability, what: string): 
 
 /**
  * Refuses a new manager that could not read the cluster's state.
- * @param who the subject of the message
- * @param capability absent: it reports none, and gets the benefit of the doubt
+ * @param who the subject of the error message
+ * @param capability the node's capability number; UNNUMBERED_MAX is assumed if it reports none
  * @throws ShoalError `manager-too-old` (failed-precondition)
  */
 export function refuseOldManager(view: StoreView, who: string, capability = UNNUMBERED_MAX): void {

@@ -11,7 +11,6 @@ const PAYLOAD_BYTES_MAX = 2 ** 20
 /** Every manager holds all objects in memory, and sends them in each snapshot. */
 const KIND_BYTES_MAX = 64 * 2 ** 20
 
-/** The declaration of a stored kind. */
 export interface ResourceDefinition<N extends MessageName> {
   /** Lower-case words with hyphens, as users read it in messages. It is stored, so it never changes. */
   readonly type: string

@@ -4,7 +4,6 @@ import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Where the container of a task is. */
 export interface FoundContainer {
   readonly nodeId: string
   readonly containerId: string

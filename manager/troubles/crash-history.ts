@@ -32,7 +32,6 @@ export function startedMs({ meta, restart }: Task): number {
   return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0)
 }
 
-/** The task that has ended last. */
 export function newest(tasks: readonly Task[]): Task | undefined {
   return tasks.reduce<Task | undefined>((a, b) => (a !== undefined && endedMs(a) >= endedMs(b) ? a : b), undefined)
 }

@@ -146,7 +146,7 @@ function lostVolumeFindings({ view }: DetectionContext, volume: Volume): readonl
       tellAfterMs: 30 * SECOND_MS,
       isCritical: true,
       title: `The data of volume ${subject.name} is missing`,
-      // The alert may be sent before these services have a trouble that this one explains.
+      // Name the services here: the alert may be sent before they have troubles of their own.
       cause: `Used by ${someNames(volume.users.map(({ service }) => service))}: ${safeError(why)}`,
       remedy: `See "shoal volume status ${subject.name}". Bring the data back, or continue from a copy or a backup.`,
     },

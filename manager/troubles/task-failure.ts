@@ -1,4 +1,3 @@
-/** Why a task has ended, and what to do about it. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { exitIn } from '../../src/api/swarm/status-messages.ts'

@@ -17,7 +17,6 @@ interface Entry {
   readonly trouble: Trouble
   /** The latest finding; undefined if inherited from the previous leader and not detected since. */
   readonly finding: Finding | undefined
-  /** Whether the trouble has been listed for users. */
   readonly isOpen: boolean
   readonly keptUntilMs: number
   readonly explained: { readonly by: string; readonly untilMs: number } | undefined

@@ -34,7 +34,7 @@ export function descriptorOf(stream: object): number | undefined {
 /** The rest of a request's body, for another process. */
 export interface LentBody {
   readonly fd: number
-  /** Comes before the bytes of the descriptor. Together they are a chunked body (RFC 9112, 7.1). */
+  /** The part of the body that precedes what `fd` delivers. Together they are a chunked body (RFC 9112, 7.1). */
   readonly head: Buffer
   /** Call it when the other process has ended. */
   giveBack(): void

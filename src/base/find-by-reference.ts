@@ -28,7 +28,6 @@ export function closestTo<T extends Identified>(what: string, ref: string, found
   return found[0]
 }
 
-/** Whether the reference is a full id or name. */
 export function isExact(ref: string, { id, name }: Identified): boolean {
   return ref === id || ref === name
 }

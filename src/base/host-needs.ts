@@ -17,7 +17,7 @@ export interface HostProgram {
   readonly purpose: string
   /** The minimum supported version. */
   readonly least?: string
-  /** Its package in each family that has one. */
+  /** The name of the program's package in each family that has one. */
   readonly apt: string
   readonly dnf?: string
 }

@@ -67,7 +67,7 @@ function upgradeRemedy(name: ProgramName, family: Family | undefined): string {
   return `Upgrade it${packageName === undefined ? '' : ` (${command})`}; if the system has none, ${otherwise}`
 }
 
-/** For kernel modules that are not installed. */
+/** Advice for a host on which a required kernel module is not installed. */
 export function modulesRemedy(family: Family | undefined, kernelRelease: string): string {
   if (family === undefined || (family === 'apt' && isAtLeast(kernelRelease, '7.0')))
     return "boot the distribution's standard kernel"

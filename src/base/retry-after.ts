@@ -1,7 +1,7 @@
 /** Numbers from here on are Unix times, which some registries send, and not delays. */
 const UNIX_TIME_MIN = 1_000_000_000
 
-/** The delay that the header Retry-After asks for. It has seconds or a date. */
+/** The delay that a Retry-After header asks for. The header holds seconds or a date. */
 export function retryAfterMsOf(header: unknown, nowMs: number): number | undefined {
   if (typeof header !== 'string') return undefined
   const seconds = /^\d+(?:\.\d+)?$/.test(header) ? Number(header) : NaN

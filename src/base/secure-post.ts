@@ -1,6 +1,5 @@
 import { ShoalError } from './errors.ts'
 
-/** A POST request over HTTPS. */
 export interface SecurePostRequest {
   readonly url: string
   readonly body: string

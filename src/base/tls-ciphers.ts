@@ -1,4 +1,4 @@
-/** TLS 1.2 suites: ECDHE with AES-GCM or ChaCha20 only; TLS 1.3 has no others. */
+/** The usual TLS 1.3 suites, and for TLS 1.2 only ECDHE with AES-GCM or ChaCha20. */
 export const TLS_CIPHERS = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',

@@ -4,5 +4,5 @@ import { BUILD_ID } from './build-id.ts'
 export const VERSION = '0.4.0'
 /** With the build as semver's metadata, as `node ls` shows it: "0.4.0+1a2b3c4d". */
 export const FULL_VERSION = `${VERSION}+${BUILD_ID}`
-/** The answer to `--version`. */
+/** The output of `--version`. */
 export const VERSION_LINE = `Shoal version ${VERSION}, build ${BUILD_ID}`

@@ -5,7 +5,7 @@ import type { RootCaKeyPair } from './root-ca.ts'
 
 /** The signing root of a cluster, and the roots that its nodes trust. */
 export interface Authority {
-  /** Has no key when external authorities sign with it. */
+  /** The signing root. Its key is empty if only external authorities hold it. */
   readonly root: RootCaKeyPair
   /**
    * Intermediate certificates, appended to each certificate for nodes that do not trust a new root yet; empty without

@@ -10,7 +10,6 @@ import { authorityOf } from './authority.ts'
 import { externalAuthorityOf, signExternally } from './external-authority.ts'
 import { signNodeCertificate } from './node-certificate.ts'
 
-/** Dependencies of signCertificate(). */
 export interface SigningParts {
   readonly clock: Clock
   readonly random: Random

@@ -35,7 +35,6 @@ export const GLOBAL_FLAGS = {
   version: toggle('Print the version', { short: 'v' }),
 }
 
-/** All commands. */
 export const ENTRIES: readonly Entry[] = [
   ...BUILD_ENTRIES,
   ...COMPOSE_ENTRIES,

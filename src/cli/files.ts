@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { replaceFileFrom } from '../system/replace-file.ts'
 import { withPath } from './file-error.ts'
 
-/** Reads a file that the user has named. Every error names it. */
+/** Reads a file that the user has named. Error messages include its path. */
 export function readNamedFile(path: string): Buffer {
   try {
     return readFileSync(path)

@@ -7,7 +7,7 @@ import { errnoOf } from './file-error.ts'
 export type PathRules = Pick<PlatformPath, 'basename' | 'dirname' | 'isAbsolute' | 'relative' | 'sep'>
 
 const PERMISSIONS = 0o777
-/** `\` and `:` would lead to other files, and Windows drops dots and blanks at the end. */
+/** On Windows, `\` and `:` are path syntax, trailing dots and spaces are dropped, and device names are reserved. */
 const INVALID_WINDOWS_NAME = /[\\:*?"<>|\0-\x1f]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d) *(\.|$)/i
 
 export function withSlashes(text: string, rules: PathRules = path): string {

@@ -31,7 +31,7 @@ export type Endpoint =
       readonly user?: string
       readonly port?: number
       readonly path?: string
-      /** Without a path, use Shoal's socket, although the host's docker CLI may have a dockerd as its default. */
+      /** Without `path`, use Shoal's socket even if the host's docker CLI defaults to a dockerd. */
       readonly isShoal?: boolean
       /** All arguments of ssh, instead of those that the other fields give. */
       readonly sshArguments?: readonly string[]
@@ -102,7 +102,6 @@ function parseSsh(text: string, rest: string): Endpoint {
   }
 }
 
-/** Formats an endpoint for messages. */
 export function describeEndpoint(endpoint: Endpoint): string {
   if (endpoint.kind === 'unix') return `unix://${endpoint.path}`
   if (endpoint.kind === 'npipe') return `npipe://${endpoint.path.replaceAll('\\', '/')}`

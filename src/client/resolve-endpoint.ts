@@ -20,7 +20,6 @@ export interface ConnectionOptions {
   readonly tlsverify?: boolean
 }
 
-/** Environment and flags that select the daemon. */
 export interface ConnectionSettings {
   readonly environment: Environment
   readonly connection?: ConnectionOptions

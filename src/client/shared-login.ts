@@ -5,7 +5,7 @@ import type { Endpoint } from './endpoint.ts'
 import { makeSocketFolder } from './socket-folder.ts'
 import { sshArguments } from './ssh-connection.ts'
 
-/** A connection that has died silently ends after 15 seconds, or it would be waited for forever. */
+/** Ends a silently dead connection after 15 seconds; otherwise the command would wait forever. */
 const KEEPALIVE = ['ServerAliveInterval=5', 'ServerAliveCountMax=3']
 /** The login ends by itself this long after its last connection, also if the command was killed. */
 const PERSIST_SECONDS = 3

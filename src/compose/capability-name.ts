@@ -1,4 +1,3 @@
-/** Stands for all capabilities. */
 export const ALL_CAPABILITIES = 'ALL'
 
 /** Converts `net_admin` to CAP_NET_ADMIN. */

@@ -1,6 +1,6 @@
 import type { Duration, Size, TextMap, Texts } from './model-parts.ts'
 
-/** `deploy` of a service. Enumerated values that only the managers check are plain text. */
+/** `deploy` of a service. Enumerated values are typed as strings, because only the managers validate them. */
 export interface DeployModel {
   /** `replicated`, `global`, `replicated-job` or `global-job`. */
   readonly mode?: string

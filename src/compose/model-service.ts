@@ -13,7 +13,7 @@ import type {
 
 /**
  * A service. `extends`, `env_file`, `label_file` and `profiles` are missing, because the loader resolves them. Empty
- * lists and texts of the file are kept: `entrypoint: []` clears the image's.
+ * lists and strings are kept: `entrypoint: []` clears the image's entrypoint.
  */
 export interface ServiceModel {
   readonly annotations?: TextMap

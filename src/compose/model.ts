@@ -31,7 +31,7 @@ export interface StackModel {
   readonly secrets: Named<SecretModel>
   readonly configs: Named<ConfigModel>
   readonly models: Named<AiModel>
-  /** The keys that hold values from encrypted files, which are not shown. */
+  /** The key paths of values that come from encrypted files, and must not be shown. */
   readonly decrypted?: readonly Texts[]
   /** Warnings about valid files, with their positions. */
   readonly warnings: Texts
@@ -47,7 +47,10 @@ export interface UnsetVariable {
   readonly usedIn: 'stack-file' | 'env-file'
 }
 
-/** With `external`, the object exists already, and `name` is its name in the cluster. */
+/**
+ * Common fields of networks, volumes, secrets and configs. With `external`, the object exists already, and `name` is
+ * its name in the cluster.
+ */
 export interface ExternalModel {
   readonly name?: string
   readonly external?: boolean

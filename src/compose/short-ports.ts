@@ -11,7 +11,10 @@ interface ShortPort {
   readonly host_ip?: string
 }
 
-/** Parses "80", "8080:80/udp", "8000-8002:80-82", "127.0.0.1:8080:80" or "[::1]::80". Returns a text for an error. */
+/**
+ * Parses "80", "8080:80/udp", "8000-8002:80-82", "127.0.0.1:8080:80" or "[::1]::80". Returns an error message if the
+ * input is invalid.
+ */
 export function shortPorts(source: string): readonly ShortPort[] | string {
   const [, ports = '', protocol = 'tcp'] = /^([^/]*)(?:\/(.*))?$/.exec(source) ?? []
   if (!/^(tcp|udp|sctp)$/i.test(protocol)) return `the protocol is tcp, udp or sctp, not "${protocol}"`

@@ -37,7 +37,6 @@ import { VERSION } from './version.ts'
 /** Timeout for the manager call during a metrics scrape. Below Prometheus's default timeout of 10 s. */
 const SCRAPE_MS = 5_000
 
-/** What the API needs besides the host and its membership. */
 export interface ApiDeps {
   readonly system: SystemBackend
   /** Where invited people reach the dashboard; undefined if this daemon serves none. */

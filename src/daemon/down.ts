@@ -41,7 +41,7 @@ export async function down(live: LiveConfig, logger: Logger, clock: Clock): Prom
   }
 }
 
-/** The service whose main process this is; undefined for a daemon started without systemd. */
+/** The systemd service whose main process has this pid; undefined for a daemon started without systemd. */
 async function unitOf(pid: number): Promise<string | undefined> {
   const file = `/proc/${pid}/cgroup`
   const unit = serviceIn(existsSync(file) ? readFileSync(file, 'utf8') : '')
@@ -49,7 +49,7 @@ async function unitOf(pid: number): Promise<string | undefined> {
   return (await systemctl('show', '--property=MainPID', '--value', unit)).trim() === String(pid) ? unit : undefined
 }
 
-/** The service in the content of /proc/PID/cgroup. */
+/** The systemd service named in the content of /proc/PID/cgroup. */
 export function serviceIn(cgroups: string): string | undefined {
   return /^(?:0:|\d+:name=systemd):.*\/([^/\n]+\.service)$/m.exec(cgroups)?.[1]
 }
@@ -60,7 +60,10 @@ async function stopUnit(unit: string): Promise<void> {
   if (known) await systemctl('stop', ...sockets.filter(name => name !== ''), unit)
 }
 
-/** Empty without systemd. @throws ShoalError `cannot-stop` when a stop fails */
+/**
+ * Runs systemctl and returns its output, which is empty without systemd.
+ * @throws ShoalError `cannot-stop` when a stop fails
+ */
 async function systemctl(command: 'show' | 'stop', ...args: readonly string[]): Promise<string> {
   const result = await runProgram(['systemctl', command, ...args]).catch(() => undefined)
   if (result?.status === 0 || command === 'show') return result?.stdout ?? ''

@@ -13,7 +13,6 @@ import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
 
-/** The dependencies that a daemon provides to its features. */
 export interface FeatureDeps extends SharedServices {
   /** This host's cluster membership. Pass it to managerCaller() to make RPCs. */
   readonly swarm: SwarmNode
@@ -35,7 +34,6 @@ export interface FeatureDeps extends SharedServices {
   readonly logger: Logger
 }
 
-/** What a feature adds to the API. */
 export interface FeatureApi {
   readonly routes: readonly RuledRoute[]
   /** Asked before the registry, when a client pins an image to its digest. */

@@ -58,7 +58,7 @@ export class MemoryReserve {
     const { cgroups, host } = this.#kernel
     const config = this.#config()
     const reserved = reservedMemoryBytes(config, host.memoryBytes)
-    // A missing controller has a warning of its own.
+    // A missing memory controller is reported by a separate warning.
     if (reserved === undefined || !cgroups.has('memory')) return undefined
     const cgroup = join('/', config.cgroupParent)
     const file = MEMORY_FILES[cgroups.version].limit

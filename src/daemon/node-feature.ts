@@ -46,7 +46,7 @@ export interface HostDeps {
   readonly id: string
   readonly engine: LocalEngine
   readonly audit: AuditLog
-  /** Hands a part to the daemon, which disposes all in reverse order. */
+  /** Registers a component for disposal, and returns it. The daemon disposes them in reverse order. */
   readonly own: <T extends AsyncDisposable>(part: T) => T
 }
 
@@ -129,7 +129,10 @@ export interface AgentIngress extends AsyncDisposable {
   /** The state of the ingress, for the node's description. */
   describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }
   siteReport(): SiteReport | undefined
-  /** Fails the health path, and waits for load balancers to notice, if there are any and they have another node. */
+  /**
+   * Makes the health endpoint fail, and waits for load balancers to notice, if there are any and they have another
+   * node.
+   */
   divertTraffic(): Promise<void>
   /** Stops HAProxy, when the machine shuts down. Disposal leaves it running for the next daemon. */
   end(): Promise<void>

@@ -7,7 +7,7 @@ import { TEXT as DOWNLOAD_PACKAGE } from './scripts/download-package.sh.js'
 import { TEXT as PACKAGE_MANAGER } from './scripts/package-manager.sh.js'
 
 export interface PackageDownload {
-  /** The hosts that it is for, such as `apt-amd64`; or `any`. */
+  /** The package manager and architecture that the package is for, such as `apt-amd64`; or `any`. */
   readonly kind: string
   readonly url: string
   readonly sha256?: string | undefined
@@ -33,7 +33,6 @@ export async function downloadsOf(release: Release): Promise<readonly PackageDow
   )
 }
 
-/** A cloud-config file. */
 export function cloudInit({ downloads, subnet, join }: CloudInitOptions): string {
   const ports = firewallPorts({ swarmPort: SWARM_PORT, dataPathPort: VXLAN_PORT })
   const joins = join?.managers.map(

@@ -11,7 +11,7 @@ import { assignRoles, initCluster, joinCluster, waitUntilReady, type Role } from
 import { openPorts, SWARM_PORT, VXLAN_PORT, type ClusterPorts } from './steps/open-ports.ts'
 import type { Peer } from './steps/probe-ports.ts'
 
-/** Members against which new hosts are tested, managers first. With `--open-firewall` it is all of them. */
+/** Limit for the existing members that take part in the port test. Does not apply with `--open-firewall`. */
 const TESTED_MEMBERS_MAX = 16
 
 export interface FormOptions {

@@ -4,7 +4,6 @@ import { Limiter } from '../base/async/limiter.ts'
 import { poll } from '../base/async/poll.ts'
 import type { Environment } from '../client/environment.ts'
 
-/** What the operations on machines need from their caller. */
 export interface MachineDeps {
   readonly environment: Environment
   readonly clock: Clock

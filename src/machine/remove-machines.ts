@@ -220,7 +220,7 @@ async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, de
 async function leave({ SSH, NodeID }: KnownMachine, deps: MachineDeps): Promise<'left'> {
   await using host = await SshHost.open(parseSshTarget(SSH), deps)
   const { NodeID: present = '', LocalNodeState } = await readMembership(host)
-  // It may have left in an interrupted run, or joined another cluster since.
+  // The host may have left in an interrupted run, or joined another cluster since.
   if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(present))
     await host.api().post('/swarm/leave', undefined, { force: true })
   return 'left'
@@ -228,7 +228,7 @@ async function leave({ SSH, NodeID }: KnownMachine, deps: MachineDeps): Promise<
 
 async function deleteAtProvider({ Name, SSH, Driver, Options = {} }: KnownMachine, deps: MachineDeps): Promise<void> {
   const driver = await openDriver(Driver, deps)
-  // An interrupted removal may have left its disk, address or firewall.
+  // Remove even a machine that is gone: an interrupted removal may have left its disk, address or firewall.
   const gone = { name: Name, options: Options, id: '', state: 'stopped', sshUser: '' } as const
   await driver.act((await driver.find(Name, Options, deps.signal)) ?? gone, 'remove', deps.signal)
   await forgetHostKey(parseSshTarget(SSH), deps)

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 
-/** Joins two connections that carry HTTP/2. It has no use for a half-closed one, so the end of either ends both. */
+/** Joins two connections that carry HTTP/2. That protocol never half-closes, so the end of either closes both. */
 export function joinStreams(one: Duplex, other: Duplex): void {
   const end = (): void => {
     one.destroy()

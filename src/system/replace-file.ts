@@ -109,7 +109,7 @@ export async function replaceFileFrom(
 }
 
 /**
- * Creates a file, and flushes it together with its folder and the new ancestor folders in `above`. The flushes run
+ * Creates a file, and flushes it together with its folder and the folders in `newAncestors`. The flushes run
  * concurrently, so that the kernel commits its journal only once. A power failure before then may leave an empty file.
  * After an error there is no file.
  */

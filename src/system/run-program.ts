@@ -34,8 +34,8 @@ export interface ProgramResult {
 }
 
 /**
- * Runs a program to its end. It is started before the call returns. A status other than 0 is no error.
- * @throws the error of the start (see `isStartError`) or of the input, or the signal's reason
+ * Runs a program to its end. The process is spawned synchronously. A non-zero exit status does not throw.
+ * @throws the spawn error (see `isStartError`), an error of the input stream, or the signal's reason
  */
 export async function runProgram(
   [program = '', ...args]: readonly string[],

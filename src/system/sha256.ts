@@ -1,6 +1,5 @@
 import { createHash, createHmac, hash, type Hash } from 'node:crypto'
 
-/** A hash for data that arrives in pieces. */
 export function createSha256(): Hash {
   return createHash('sha256')
 }

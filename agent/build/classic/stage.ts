@@ -1,6 +1,5 @@
 import type { StageConfig } from '../../dockerfile/metadata.ts'
 
-/** State of a stage during the build. */
 export interface Stage extends StageConfig {
   readonly name: string | undefined
   /** Image of the last step; '' before the first. */

@@ -58,8 +58,8 @@ function configOf({ config, author, hasCmd }: StageConfig): StageConfig {
 
 /**
  * Resolves `--from`: a stage by number or name, else an image.
- * @param stages the current one is the last
- * @returns the image's id; '' for one without files
+ * @param stages the stages so far, ending with the current one
+ * @returns the image's id; '' for scratch
  */
 export async function* sourceImage(
   from: string,

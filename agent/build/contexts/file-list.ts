@@ -16,7 +16,6 @@ export interface KnownFile extends ListedFile {
 
 /** The files in a copy of a client's folder, in the client's order, with the SHA-256 of their contents. */
 export class FileList implements Disposable {
-  /** Whether setContents() has marked any file to be fetched again. */
   hasDoubts = false
   readonly #file: RecordFile
   #marks: readonly { readonly path: string; readonly at: number }[] | undefined

@@ -13,7 +13,7 @@ import { RecordFile } from './record-file.ts'
 
 /** A copy's metadata, apart from its file list. */
 export interface CopyState {
-  /** Sum of the sizes of its files. */
+  /** The total size of the copy's files. */
   readonly bytes: number
   /** The shards in which to request the next listing. */
   readonly shards: Shards
@@ -42,7 +42,6 @@ export class FolderCopy {
     this.#beforeChange = beforeChange
   }
 
-  /** Creates an empty copy. */
   async create(): Promise<void> {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
     await mkdir(this.root)

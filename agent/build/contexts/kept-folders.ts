@@ -15,7 +15,7 @@ import { Pace } from './pace.ts'
 const ID_LENGTH = 25
 /** Raised when lists or checksums change their form. Copies of another format are deleted. */
 const FORMAT = 2
-/** Kept copies of one folder. Further builds at the same time get one that is removed at their end. */
+/** Limit of kept copies of one folder. Further concurrent builds each get a temporary copy. */
 const COPIES_MAX = 8
 /** Limit on each list in CopyMetadata: paths, former selections and checksums. */
 const METADATA_LIST_MAX = 100

@@ -33,7 +33,6 @@ export interface Fetch extends Pick<OfferedFile, 'part' | 'id'> {
   readonly size: number
 }
 
-/** An ancestor directory of the current file. */
 interface Ancestor {
   readonly file: OfferedFile
   isWritten: boolean
@@ -48,7 +47,6 @@ export class ListChanges implements Disposable {
   /** Sum of the sizes of the files. */
   bytes = 0
   entries = 0
-  /** Whether any path was added or removed. */
   hasOtherPaths = false
   hasHardLinks = false
 
@@ -57,7 +55,6 @@ export class ListChanges implements Disposable {
   readonly #head = Buffer.alloc(HEAD.bytes)
   readonly #ancestors: Ancestor[] = []
   readonly #before: Iterator<KnownFile, undefined>
-  /** The next file of the old list. */
   #known: KnownFile | undefined
   #lastPath = ''
   /** The last removed path. Entries below it are skipped: they are gone, and their paths may now lead elsewhere. */
@@ -113,7 +110,7 @@ export class ListChanges implements Disposable {
     }
   }
 
-  /** One for each of the writes whose contents are not empty. */
+  /** The contents to request: one Fetch for each non-empty file of writes(), in the same order. */
   *fetches(): Generator<Fetch, undefined> {
     for (const record of this.#writes.records()) {
       const size = record.readUIntLE(HEAD.size, NUMBER_BYTES)

@@ -10,7 +10,7 @@ import type { Pace } from './pace.ts'
 
 const SHARDS = 8
 const ENTRIES_MIN = 4_000
-/** The client compares each file with these patterns, which travel as headers. */
+/** Limit of directories in all shards. Each is a pattern that is sent in a header and matched against each file. */
 const DIRECTORIES_MAX = 400
 /** Paths that every client version matches literally when they are used as patterns. */
 const LITERAL = /^[\w@./-]{1,80}$/
@@ -19,7 +19,7 @@ const CHANGED_MAX = 10_000
 
 interface Directory {
   readonly path: string
-  /** Entries below it. */
+  /** The number of entries below the directory, at any depth. */
   size: number
   /** The largest directories in it that could go into a shard. */
   inside: Directory[]

@@ -10,7 +10,6 @@ const STAT_TAG = (2 << 3) | 2
 const MODIFIED_TAG = 6 << 3
 const NO_ATTRIBUTES: ReadonlyMap<string, Buffer> = new Map()
 
-/** A file as a client has listed it. */
 export interface ListedFile {
   readonly stat: ClientFile
   /** The encoded FilePacket. An unchanged file usually has the same encoding. */
@@ -89,7 +88,7 @@ export function modifiedNanosOf({ message }: ListedFile): bigint {
       const add = (sum: bigint, byte: number): bigint => (sum << 7n) | BigInt(byte & 0x7f)
       return BigInt.asIntN(64, message.subarray(start, at).reduceRight(add, 0n))
     }
-    // The fields of the stat follow its length.
+    // Skip length-delimited fields, except the nested stat, which contains the time.
     if ((tag & 7) === 2 && tag !== STAT_TAG) at += value
   }
   return 0n

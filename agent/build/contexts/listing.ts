@@ -38,7 +38,7 @@ export class Listing implements Disposable {
   #files = 0
   #bytes = 0
 
-  /** Begins all transfers. @param directory for the lists */
+  /** Starts all transfers. @param directory where the lists are spooled */
   constructor({ selection, sender }: Pick<ClientFolder, 'selection' | 'sender'>, shards: Shards, directory: string) {
     const { excludes } = selection
     const selections: readonly FileSelection[] = [

@@ -54,7 +54,7 @@ class Patterns {
     return this.#patterns[this.#hitsOf(path).lastIndexOf(true)]?.isException === false
   }
 
-  /** A path inherits the hits of its directory. A pattern that would change nothing is not tried. */
+  /** Which patterns match a path or its parents. Patterns that cannot change the outcome are not tested. */
   #hitsOf(path: string): readonly boolean[] {
     if (path === '' || this.#patterns.length === 0) return []
     const parent = path.slice(0, Math.max(0, path.lastIndexOf('/')))

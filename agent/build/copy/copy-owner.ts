@@ -26,7 +26,7 @@ export function ownerOf(text: string, root: string, { copiesAsRoot }: Pick<Diale
   return { uid, gid: fixedId(group) ?? numberIn(rowOf(group, read('group'))?.[2] ?? '') ?? ownGid }
 }
 
-/** Whether ownerOf() reads files of the image. */
+/** Whether a --chown value has names that must be looked up in the image's /etc/passwd or /etc/group. */
 export function hasNames(text: string): boolean {
   return text.split(/:(.*)/s, 2).some(name => fixedId(name) === undefined)
 }

@@ -13,18 +13,17 @@ export interface SourceSummary {
   readonly count: number
   /** Whether the last item is a directory. */
   readonly isDirectory: boolean
-  /** As TreeChecksum.fitsTar. */
+  /** Whether a tar would preserve everything: no sockets, and no extended attributes except file capabilities. */
   readonly fitsTar: boolean
 }
 
-/** A file or directory to copy. */
 export interface CopyItem {
   /** The path on this host, with symlinks resolved. */
   readonly path: string
-  /** Name of a file in the destination, if that is a directory. */
+  /** The name that a file gets if the destination is a directory. */
   readonly name: string
   readonly isDirectory: boolean
-  /** Whether it is unpacked, if it is an archive. */
+  /** Whether to unpack the file if it is an archive. */
   readonly unpacks: boolean
   readonly filter: CopyFilter
 }

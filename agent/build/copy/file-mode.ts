@@ -15,7 +15,7 @@ const BITS: Readonly<Record<string, number>> = { r: 0o444, w: 0o222, x: 0o111, s
 const SHIFTS: Readonly<Record<string, number>> = { u: 6, g: 3, o: 0 }
 
 interface Change {
-  /** The bits that it may touch. */
+  /** The mode bits that this change may affect. */
   readonly mask: number
   readonly action: string
   readonly permissions: string

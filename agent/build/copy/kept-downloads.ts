@@ -19,7 +19,6 @@ export interface DownloadRequest {
   /** The expected digest. A cached file that matches it is used without contacting the server. */
   readonly digest: string | undefined
   readonly authorization: () => Promise<string | undefined>
-  /** Whether the cache is used at all. */
   readonly isKept: boolean
   readonly web: Web
   readonly signal: AbortSignal
@@ -41,7 +40,7 @@ export class KeptDownloads {
     this.#layers = layers
   }
 
-  /** The caller compares the digest. @throws `download-failed` */
+  /** Returns a cached or newly downloaded file. The caller must verify its digest. @throws `download-failed` */
   async get(request: DownloadRequest): Promise<DownloadedFile> {
     const key = keyInStack(this.#stack, keyOf('download', request.url))
     const kept = request.isKept ? await this.#open(this.#records.find(key)?.layer) : undefined

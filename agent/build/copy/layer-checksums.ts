@@ -4,10 +4,8 @@ import { sha256Hex } from '../../../src/system/sha256.ts'
 import { pathOf } from '../../engine/files/file-name.ts'
 import { contentChecksum } from './tree-checksum.ts'
 
-/** Limit on checksums that are kept. */
 const KNOWN_MAX = 10_000
 
-/** Computes the checksum of a file's contents. */
 export type ContentChecksum = (path: string, sizeBytes: number) => Promise<string>
 
 /** Caches checksums of layers' contents. A layer never changes, and its directory is named after its digest. */

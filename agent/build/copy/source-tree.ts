@@ -38,7 +38,7 @@ export class SourceTree implements AsyncDisposable {
     await (await this.#mounted?.catch(() => undefined))?.[Symbol.asyncDispose]()
   }
 
-  /** Directories of its layers; undefined for a folder. */
+  /** The directories of the source's layers; undefined if the source is a plain folder. */
   get layers(): readonly string[] | undefined {
     return this.#source.key === undefined ? undefined : this.#source.directories
   }

@@ -76,7 +76,7 @@ async function addProvenance(
   }
   const subjects = [...digests].map(([path, digest]) => ({ name: path, digest }))
   const text = JSON.stringify(provenance.statementOf(platform, subjects), null, 2)
-  // The image may have a link of this name.
+  // Remove the path first, because the image may have a symlink there.
   await rm(join(root, name), { force: true })
   await writeFile(join(root, name), text, { flag: 'wx', mode: 0o600 })
 }

@@ -18,7 +18,6 @@ export interface ResultDeps extends ExportDeps {
   readonly keep: (imageId: string) => void
 }
 
-/** Gives the result of a build to one output of its client. */
 export async function exportResult(
   images: BuiltImages,
   output: Output,

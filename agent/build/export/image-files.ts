@@ -12,7 +12,7 @@ const READ_BYTES = 1 << 18
 /** A file of a build's result. Names of directories end without a slash. */
 export interface ExportedFile extends TarMember {
   readonly type: FileType
-  /** Its path on this host. */
+  /** The file's path on this host. */
   readonly source: string
   /** For a hard link, the name under which the file was first exported. */
   readonly firstName: string | undefined
@@ -85,7 +85,7 @@ async function entriesOf(folders: readonly string[]): Promise<Iterable<readonly 
   return folders.length === 1 ? entries : [...entries].sort(([a], [b]) => bytesOfName(a).compare(bytesOfName(b)))
 }
 
-/** A small file is read at once. */
+/** Reads a small file synchronously, and streams a large one. */
 export function contentsOf({ source, size }: Pick<ExportedFile, 'source' | 'size'>): Buffer[] | AsyncIterable<Buffer> {
   if (size <= READ_BYTES) return size === 0 ? [] : [readFileSync(pathOf(source))]
   // Open lazily, so that a file that is never read leaks no descriptor.

@@ -79,7 +79,7 @@ const FORMAT_OPTIONS: OptionTable = {
   'attestation-inline': 'switch',
   'source-date-epoch': 'integer',
   'rewrite-timestamp': 'switch',
-  // No image here has foreign layers.
+  // Ignored: Shoal's images have no foreign layers.
   'prefer-nondist-layers': 'switch',
   // BuildKit has dropped these, and old clients still send them.
   buildinfo: 'text',
@@ -95,14 +95,13 @@ const STORE_OPTIONS: OptionTable = {
   'push-by-digest': 'switch',
   'registry.insecure': 'switch',
   store: 'switch',
-  // The store unpacks every image, and knows a pushed one by its digest.
+  // The next two change nothing: the store unpacks every image, and records the digest of a pushed one.
   unpack: 'switch',
   'name-canonical': 'switch',
   'dangling-name-prefix': 'refused',
 }
 const ARCHIVE_OPTIONS: OptionTable = { ...FORMAT_OPTIONS, tar: 'switch', unpack: 'switch', store: 'switch' }
 
-/** The accepted options, by output type. */
 export const OUTPUT_OPTIONS = new Map<string, OptionTable>([
   ['image', STORE_OPTIONS],
   ['oci', ARCHIVE_OPTIONS],

@@ -46,7 +46,6 @@ export interface ProvenanceRequest {
   readonly filename: string
 }
 
-/** How images were built. */
 export interface Provenance extends Pick<ProvenanceRequest, 'isInlineOnly' | 'filename'> {
   /** An in-toto statement about images or files. */
   statementOf(platform: Platform, subjects: readonly { readonly name: string; readonly digest: string }[]): unknown
@@ -93,7 +92,7 @@ export function provenanceOf(facts: BuildFacts, request: ProvenanceRequest): Pro
   }
 }
 
-/** The predicate of SLSA provenance v1, with BuildKit's definitions of what a client may choose. */
+/** The SLSA provenance v1 predicate, with the parameters that BuildKit's build type defines. */
 function predicateOf(facts: BuildFacts, { isDetailed, builderId, isReproducible }: ProvenanceRequest): unknown {
   const { options, ref, materials, startedMs, endedMs, builderPlatform } = facts
   const args = Object.entries(options).filter(([name]) => !UNRELATED.test(name) && (isDetailed || !DETAILS.test(name)))

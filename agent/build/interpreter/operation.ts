@@ -61,7 +61,7 @@ export interface PreparedStep extends AsyncDisposable {
 }
 
 export interface FilesBelow {
-  /** Ids, bottom first. */
+  /** Layer ids, bottom first. */
   readonly layers: readonly string[]
   /** Image of these layers, when there is one; else ''. */
   readonly imageId: string

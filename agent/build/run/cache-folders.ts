@@ -14,7 +14,6 @@ import type { FileOwner } from './mount-option.ts'
 const CACHES_MAX = 1000
 const ID_LENGTH = 25
 
-/** What selects a cache. */
 export interface CacheKey {
   /** Namespace and id. */
   readonly id: string

@@ -1,6 +1,5 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 
-/** A RUN command exited with a status other than 0. */
 export class CommandFailed extends ShoalError {
   readonly command: readonly string[]
   readonly exitCode: number

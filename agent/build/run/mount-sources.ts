@@ -32,7 +32,7 @@ export class MountSources {
     this.#sources = sources
   }
 
-  /** Covers the contents of what is mounted, and nothing else of its stage. @throws `bad-mount` */
+  /** A checksum of the mounted files only, not of the rest of their stage. @throws `bad-mount` */
   async checksum(mount: SourceMount): Promise<string> {
     const checksum = await sourceChecksum(this.#session, await this.#sources(mount.from), mount.source)
     if (checksum === undefined) throw notFound(mount)

@@ -61,7 +61,7 @@ export function planRun(instruction: RunInstruction, { stage, args, escape, dial
     command,
     config: {
       Cmd: command,
-      // First, so that the stage's own variable wins.
+      // SSH_AUTH_SOCK comes first, so that the stage's own value overrides it.
       Env: [...(agent === undefined ? [] : [`SSH_AUTH_SOCK=${agent.target}`]), ...env],
       User,
       WorkingDir: WorkingDir ?? '',

@@ -10,7 +10,6 @@ const TAIL_BYTES = 256 * 1024
 const PIECE_LENGTH = 4096
 const CLIPPED = '\n[output clipped, log limit 2MiB reached]\n'
 
-/** The output of a step as text. */
 export function stepOutput(frames: AsyncIterable<Uint8Array>, clock: Clock): AsyncIterable<OutputPiece> {
   return splitFrames(paced(frames, clock))
 }

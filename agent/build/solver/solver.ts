@@ -59,7 +59,7 @@ const FOLLOWER_QUEUE_MAX = 1_000
 /** Runs the steps of all builds. Concurrent builds share one run of a step, and a cached step does not run at all. */
 export class Solver {
   readonly #records: StepRecords
-  /** By key, and by whether the result is kept. */
+  /** Running steps, keyed by cache key and by whether their result will be cached. */
   readonly #running = new Map<string, Running>()
 
   constructor(records: StepRecords) {

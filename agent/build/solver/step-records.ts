@@ -28,7 +28,6 @@ export interface StepRecord {
 
 interface PinnedRecord {
   record: StepRecord
-  /** Releases the layer. */
   readonly unpin: () => Promise<void>
 }
 
@@ -63,7 +62,7 @@ export class StepRecords {
     }
   }
 
-  /** The result of an earlier step with this key. */
+  /** Looks up a cached step, and counts the lookup as a use. */
   find(key: string): StepRecord | undefined {
     const held = this.#held.get(key)
     if (held === undefined) return undefined

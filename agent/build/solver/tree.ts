@@ -7,14 +7,13 @@ const RULES_VERSION = 2
 export interface Tree {
   /** Covers the steps that made the tree and their layers, so a rerun with a different result changes it. */
   readonly key: string
-  /** Ids, bottom first. */
+  /** Layer ids, bottom first. */
   readonly layers: readonly string[]
 }
 
 /** The empty file system, FROM scratch. */
 export const EMPTY_TREE: Tree = { key: '', layers: [] }
 
-/** The file system of an image. */
 export function treeOfImage({ diffIds }: { readonly diffIds: readonly string[] }): Tree {
   return diffIds.length === 0 ? EMPTY_TREE : { key: keyOf('image', diffIds), layers: diffIds }
 }

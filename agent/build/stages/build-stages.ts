@@ -85,7 +85,7 @@ function withLabels(
   config: NonNullable<ImageConfigFile['config']>,
   labels: Readonly<Record<string, string>>,
 ): ImageConfigFile['config'] {
-  // Clients send them in any order, which must not change the image's id.
+  // Clients send labels in any order, which must not change the image's id.
   const sorted = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))
   return { ...config, Labels: { ...config.Labels, ...Object.fromEntries(sorted) } }
 }

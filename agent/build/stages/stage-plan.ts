@@ -11,7 +11,7 @@ import type { HistoryEntry } from './image-history.ts'
 export interface StagePlan {
   readonly stage: StageConfig
   readonly platform: Pick<ImageConfigFile, 'architecture' | 'variant'>
-  /** Arguments that a stage on top of it inherits. */
+  /** The build arguments that stages based on this one inherit. */
   readonly args?: BuildArguments
   readonly files: StageFiles | StageSteps
 }

@@ -62,7 +62,7 @@ export class StagePlanner {
   }
 
   async #planStage(stage: DockerfileStage): Promise<StagePlan> {
-    // Unwinds the stack: a chain of stages may be long.
+    // Yield first, so that a long chain of stages does not overflow the call stack.
     await Promise.resolve()
     const base = await atLine(stage.from.line, () => this.#baseOf(stage))
     const label = this.#stages.length === 1 ? '' : `${stage.name ?? `stage-${stage.index}`} `
@@ -165,7 +165,6 @@ function isRebuilt({ noCache, isBaseRebuilt, steps }: StageSteps): boolean {
   return isBaseRebuilt || (noCache && steps.some(step => 'operation' in step))
 }
 
-/** Whether a list has the stage's name or number. */
 function isListed({ name, index }: DockerfileStage, list: readonly string[] = []): boolean {
   return list.some(each => each === String(index) || each.toLowerCase() === name?.toLowerCase())
 }
@@ -204,8 +203,8 @@ function copyOfFolder(name: string, line: number): Instruction {
 }
 
 /**
- * Stages that this one is built from or copies from, so that they can begin at once. Sources whose names have variables
- * of a stage are left out: their stages begin when a step asks for them.
+ * The stages that `wanted` is built from or copies from, directly or indirectly. A `--from` with variables is not
+ * resolved here: its stage is planned when that instruction is reached.
  * @param expand expands the variables of ARG instructions before the first FROM
  */
 function neededStages(

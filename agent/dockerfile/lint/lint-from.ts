@@ -19,7 +19,11 @@ export interface FromLint {
 /** A name has at most 255 characters, beside its tag and digest. */
 const REFERENCE_LENGTH_MAX = 600
 
-/** @returns the name of the base image or stage. @throws `bad-dockerfile` for an empty one or a wrong platform */
+/**
+ * Lints a FROM.
+ * @returns the name of the base image or stage
+ * @throws `bad-dockerfile` for an empty name or an invalid platform
+ */
 export function lintFrom(from: FromNode, lint: FromLint): string {
   const { image, platform } = from.instruction
   const { text: base } = expand(image, from, lint)

@@ -51,7 +51,7 @@ class StageWalk {
   readonly #lint: StageLint
   readonly #args: BuildArguments
   readonly #isUnknown: boolean
-  /** The last CMD, ENTRYPOINT and HEALTHCHECK: a later one replaces it. */
+  /** The last CMD, ENTRYPOINT and HEALTHCHECK so far, to report repeats: only the last of each takes effect. */
   readonly #single = new Map<Instruction['kind'], DockerfileNode>()
   #stage: StageConfig
   #isGuessed: boolean

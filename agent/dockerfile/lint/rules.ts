@@ -1,4 +1,3 @@
-/** A Dockerfile lint rule, as BuildKit defines it. */
 export interface LintRule {
   readonly description: string
   /** Only runs when a Dockerfile asks for it: `# check=experimental=NAME`. */
@@ -60,7 +59,7 @@ export const RULES = {
   },
 } as const satisfies Readonly<Record<string, LintRule>>
 
-/** Page about a rule, which clients print; '' for the one without a page. */
+/** The URL of a rule's documentation, which clients print; '' if it has none. */
 export function ruleUrl(name: RuleName): string {
   if (name === 'InvalidBaseImagePlatform') return ''
   const slug = name

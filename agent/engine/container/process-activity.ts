@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises'
 export interface ProcessActivity {
   /** The bytes that the process has read from and written to disks. */
   readonly disk: number
-  /** All bytes that it has read and written, including the page cache and sockets. */
+  /** All bytes that the process has read and written, including the page cache and sockets. */
   readonly all: number
-  /** Its arguments, joined by spaces. */
+  /** The command line, joined by spaces. */
   readonly command: string
 }
 

@@ -68,7 +68,7 @@ export class FileTrees {
     })
   }
 
-  /** A tar of a directory with another directory's entries grafted into it. Use it only if that one isLarge(). */
+  /** A tar of a directory with the entries of `graft.source` added. Use it only if isLarge(graft.source). */
   packGrafted(directory: string, graft: Graft): Readable {
     return this.#packed(this.#requirePrograms(), graftArguments(directory, graft))
   }
@@ -186,7 +186,7 @@ export class FileTrees {
     }
   }
 
-  /** As overlayChanges(). */
+  /** Lists the changes in an overlay's upper directory, like overlayChanges(). Large trees use the helper. */
   async changes(upper: ConfinedRoot, layers: readonly string[]): Promise<readonly Change[]> {
     return this.#walk(
       onEntry => overlayChanges(upper, layers, this.#mounts, onEntry),

@@ -49,7 +49,7 @@ export interface Graft {
   readonly mode?: number | undefined
 }
 
-/** Whether the paths can be arguments of a process. */
+/** Whether both paths are UTF-8, which Node requires of process arguments. */
 export function canGraft({ destination, source }: Graft): boolean {
   return [destination, source].every(path => typeof pathOf(path) === 'string')
 }

@@ -54,7 +54,6 @@ export class TreePrograms {
     return this.#processes.filter([this.#monitorPath, ...argv])
   }
 
-  /** Runs `--list`. */
   async *list(directory: string): AsyncIterable<readonly ListedFile[]> {
     let rest = ''
     for await (const chunk of this.output('--list', directory)) {

@@ -6,7 +6,6 @@ import { messageOf, type ShoalError } from '../../../src/base/errors.ts'
 import { sendFailed } from './datagram-sink.ts'
 import type { LogMessage, LogSink } from './log-sink.ts'
 
-/** Timeout for connecting to a log server. */
 const CONNECT_MS = 10_000
 
 export type LogServerAddress =

@@ -38,7 +38,7 @@ export interface OtlpDeps {
 interface OtlpResponse {
   readonly status: number
   readonly headers: IncomingMessage['headers']
-  /** Empty unless it is protobuf. */
+  /** Empty unless the response's content type is protobuf. */
   readonly body: Buffer
 }
 
@@ -71,7 +71,7 @@ function recordOf({ atNs, line, stream, part }: LogMessage): OtlpRecord {
   return { atNs, body: line.toString(), attributes }
 }
 
-/** Reads the file anew, so that a token can be replaced while the container runs. */
+/** Rereads the headers file for each request, so that a token can be replaced while the container runs. */
 function headersOf({ headers, headersFile }: OtlpPlan, { secret }: OtlpDeps): Headers {
   const file = headersFile === '' ? '' : readOptionFile(headersFile, 'otlp-headers-file').toString()
   return { ...headers, ...parseHeaders(file, 'otlp-headers-file'), ...parseHeaders(secret, 'otlp-headers-secret') }

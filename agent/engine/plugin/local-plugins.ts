@@ -37,7 +37,6 @@ export class LocalPlugins implements AsyncDisposable {
   readonly #store: PluginStore
   readonly #registry: PluginRegistry
   readonly #supervisor: PluginSupervisor
-  /** One lock for each plugin name. */
   readonly #locks = new KeyedMutex()
 
   constructor(options: LocalPluginsOptions) {

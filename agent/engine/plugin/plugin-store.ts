@@ -16,7 +16,7 @@ export interface PluginRecord {
   readonly id: string
   /** With a tag, such as "vieux/sshfs:latest". */
   readonly name: string
-  /** Where it was pulled from; its name if it was created here. */
+  /** The reference that the plugin was pulled from, or its name if it was created on this host. */
   readonly reference: string
   readonly enabled: boolean
   /** Name of the folder with this version's files, so that an upgrade takes effect with one write. */

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 
 /** Delay before the next address is tried in parallel (RFC 8305). */
 const HEAD_START_MS = 300
-/** Errors of address families that this host does not have. Errors of other addresses are more useful. */
+/** Error codes for an address family that this host lacks. They are reported only if there is no other error. */
 const NO_SUCH_NETWORK: readonly string[] = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']
 
 /**

@@ -12,7 +12,7 @@ interface Token {
   readonly untilMs: number
 }
 
-/** Authentication for one host: its challenge, its tokens, and the user's credentials if they belong to it. */
+/** Authentication with one registry host: its challenge, its tokens, and the user's credentials for it, if any. */
 export class HostLogin {
   readonly #connections: HttpConnections
   readonly #credentials: RegistryCredentials

@@ -25,12 +25,12 @@ export class Repositories {
     this.#options = options
   }
 
-  /** As Registries.guarded(). */
+  /** Returns a copy whose connections must each pass `checkTarget`. */
   guarded(checkTarget: CheckTarget): Repositories {
     return new Repositories({ ...this.#options, registries: this.#options.registries.guarded(checkTarget) })
   }
 
-  /** @param auth as in X-Registry-Auth. @throws as a pull does */
+  /** Runs `work` with a pull client for the repository. @param auth as in X-Registry-Auth @throws as a pull does */
   async reading<T>(
     reference: ImageReference,
     auth: string | undefined,
@@ -66,7 +66,7 @@ export class Repositories {
     )
   }
 
-  /** @throws as a push does */
+  /** Runs `work` with a push client for the repository, then publishes a push event. @throws as a push does */
   async writing<T>(
     reference: ImageReference,
     auth: string | undefined,

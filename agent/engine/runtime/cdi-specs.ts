@@ -48,7 +48,6 @@ export interface CdiNode {
   readonly gid?: number
 }
 
-/** A specification with its file. */
 export interface CdiFile {
   readonly path: string
   /** Priority of the folder: devices in later folders override earlier ones. */
@@ -142,7 +141,8 @@ const NEEDED: Fields = {
 const HOOKS = ['prestart', 'createRuntime', 'createContainer', 'startContainer', 'poststart', 'poststop']
 
 /**
- * Refuses unsupported fields. A device without them would fail later, without an explanation.
+ * Refuses a device with unsupported or missing fields. If they were ignored, it would fail later without an
+ * explanation.
  * @throws `invalid-device-description` (invalid-argument)
  */
 export function checkDescription({ file, spec, device }: FoundDevice): void {

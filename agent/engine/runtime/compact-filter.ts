@@ -69,7 +69,7 @@ export function writeFilter(program: readonly FilterInstruction[]): Buffer {
   return bytes
 }
 
-/** Architectures that the filter compares with first; undefined if it has another form. */
+/** The architectures that the filter tests for at its start; undefined if the filter has an unexpected structure. */
 function namedArchitectures(program: readonly FilterInstruction[]): readonly number[] | undefined {
   const known = new Set(Object.values(OP))
   const [first] = program

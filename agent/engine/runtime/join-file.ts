@@ -19,7 +19,7 @@ const UNLIMITED = 18_446_744_073_709_551_615n
 
 /**
  * Input for agent/monitor/join.c, which starts an exec: zero-terminated strings, each with a letter for its type.
- * Undefined when the runtime must start it: with a terminal, or with zero bytes in words.
+ * Undefined if the OCI runtime must start the exec instead: it has a terminal, or a string contains a zero byte.
  */
 export function joinFile(container: JoinedContainer, wanted: OciProcess): string | undefined {
   const { user, capabilities } = wanted

@@ -53,7 +53,10 @@ export class MountStubs {
     }
   }
 
-  /** Removes the parents that an overlay copied up for the stubs alone. @param upper its upper directory, unmounted */
+  /**
+   * Removes parent directories that overlayfs copied up only to hold stubs.
+   * @param upper the overlay's upper directory, unmounted
+   */
   removeCopies(upper: string): void {
     for (const [parent, { mode, uid, gid }] of this.#parents) {
       const [path, stat] = statWithoutSymlinks(upper, parent)

@@ -47,7 +47,6 @@ export interface StepExecutorOptions {
   readonly cgroupParent: string
 }
 
-/** A step from its start to its end. */
 interface Step extends StepRequest {
   readonly id: string
   readonly name: string

@@ -8,7 +8,7 @@ import type { Kernel } from '../../kernel/kernel.ts'
 import { logarithmicWeight } from '../runtime/cpu-weight.ts'
 import { MEMORY_FILES, memoryBudget } from './memory-budget.ts'
 
-/** `builder.resources` of daemon.json. Absent ones have defaults. */
+/** `builder.resources` of daemon.json. Absent fields have defaults. */
 export interface StepResources {
   /** The memory limit of all steps together; 0 for none. Default: the available memory. */
   readonly memoryBytes?: number

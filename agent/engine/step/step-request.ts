@@ -29,6 +29,6 @@ export interface EndedStep extends AsyncDisposable {
   readonly exitCode: number
   /** Whether one of the command's processes was OOM-killed. */
   readonly oomKilled: boolean
-  /** Id of the snapshot with its changes, which is not mounted. */
+  /** The id of the unmounted snapshot that holds the command's changes. */
   readonly snapshot: string
 }

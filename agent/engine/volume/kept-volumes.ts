@@ -63,7 +63,7 @@ export class KeptVolumes {
     if (record !== undefined) await this.#options.index.save(record)
   }
 
-  /** Removes a volume although these containers, which never start again, refer to it. @throws `volume-in-use` */
+  /** Removes a volume even though these containers refer to it; they will never start again. @throws `volume-in-use` */
   async removeDespite(name: string, containerIds: readonly string[]): Promise<void> {
     await this.#options.remove(name, containerIds)
   }

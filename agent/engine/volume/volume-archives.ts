@@ -23,7 +23,7 @@ interface Deps {
 
 interface OpenVolume extends AsyncDisposable {
   readonly root: ConfinedRoot
-  /** Its folder on the host. */
+  /** The volume's folder on the host. */
   readonly path: string
 }
 

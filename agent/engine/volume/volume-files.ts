@@ -8,13 +8,13 @@ export interface VolumeFiles {
   exists(path: string): boolean
   /** True also if the folder is missing. */
   isEmpty(folder: string): Promise<boolean>
-  /** The names of its subfolders; none if it cannot be read. */
+  /** The names of the folder's subfolders; none if it cannot be read. */
   foldersIn(folder: string): Promise<readonly string[]>
   /** Undefined if the file is missing. */
   readJson<T>(path: string): Promise<T | undefined>
   /** Replaces the file atomically, and flushes it. */
   writeJson(path: string, value: unknown): Promise<void>
-  /** Creates its parents too. @throws ShoalError `disk-full` */
+  /** Also creates missing parents. @throws ShoalError `disk-full` */
   makeFolder(path: string, mode: number): Promise<void>
   /** Like makeFolder(), but synchronous, so that nothing else runs between it and the preceding operation. */
   makeFolderSync(path: string, mode: number): void

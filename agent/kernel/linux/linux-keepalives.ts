@@ -13,7 +13,7 @@ const IPPROTO_TCP = 6
 const SOL_SOCKET = 1
 const SO_MARK = 36
 const ACK = 0x10
-/** At least one of two numbers this far apart is outside the client's window, which makes it answer. */
+/** TCP sequence numbers. At least one of the two is outside the client's window, which makes the client respond. */
 const SEQUENCES = [0, 0x80000000]
 
 /**

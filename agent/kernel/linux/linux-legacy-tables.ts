@@ -27,7 +27,7 @@ const LAYOUTS = {
   },
 } as const
 type Layout = (typeof LAYOUTS)[4 | 6]
-/** Flag for fragments only (IPv4) or for a protocol (IPv6). The other flag marks a goto. */
+/** Set if the rule matches only fragments (IPv4) or only one protocol (IPv6). */
 const OTHER_FLAG = 1
 const INVERTED = { from: 1, to: 2 }
 /** Verdicts of the standard target: -1 - NF_DROP, -1 - NF_ACCEPT, XT_RETURN. */

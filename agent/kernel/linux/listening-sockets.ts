@@ -39,7 +39,7 @@ export function takeListeners(path: string, holder: string): readonly number[] {
   })
 }
 
-/** Socket names as in /proc/PID/fd: "socket:[inode]". */
+/** The sockets that listen at the path, named as in /proc/PID/fd: "socket:[inode]". */
 function listenersAt(path: string): ReadonlySet<string> {
   const rows = readFileSync('/proc/net/unix', 'utf8')
     .split('\n')

@@ -1,6 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 
-/** select(2) takes no higher descriptor, and the C library aborts the process that tries. */
+/** select(2) takes only descriptors below this number; the C library aborts a process that passes another. */
 const FD_SETSIZE = 1024
 /** More than one, because other threads open files while the spares are released. */
 const SPARES = 16

@@ -73,7 +73,7 @@ export class ForeignSets {
       const sets = socket.dump(GET_SETS, Buffer.alloc(NFGENMSG_BYTES))
       return sets.flatMap(describe).filter(({ kind }) => !this.#readable.has(kind))
     } catch {
-      // No nftables, or no such namespace: the call itself reports that.
+      // No nftables, or no such namespace: the nftables call that follows this check reports the error.
       return []
     } finally {
       socket?.closeLater()

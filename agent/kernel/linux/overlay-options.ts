@@ -21,7 +21,7 @@ const COMPLETE = 'trusted.shoal.complete'
 /**
  * Calls `mount` with the options of this overlay. Layer paths that exceed the page for mount(2) are replaced by short
  * names of open descriptors, which are valid only until `mount` returns (D-810).
- * @param attributes attributes of directories
+ * @param attributes reads and writes extended attributes
  * @param parameters folder with the kernel module's defaults
  * @throws `too-many-layers`
  */

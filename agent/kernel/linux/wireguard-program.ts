@@ -12,7 +12,10 @@ const START_MS = 5_000
 const ANSWER_MS = 5_000
 const EADDRINUSE = 98
 
-/** WireGuard for kernels without it: one wireguard-go process for each device, configured through a Unix socket. */
+/**
+ * Whether wireguard-go can run. It is the fallback for kernels without WireGuard: one process for each device,
+ * configured through a Unix socket.
+ */
 export function hasWireGuardProgram(): boolean {
   try {
     accessSync(PROGRAM, constants.X_OK)
@@ -39,7 +42,7 @@ export async function startWireGuardProgram(name: string): Promise<void> {
   }).then(({ status, endedBy }) => (status === 0 ? undefined : `it ended with ${endedBy ?? status}`), messageOf)
   if (failure !== undefined)
     throw new ShoalError('failed-precondition', 'wireguard-missing', `${PROGRAM} does not start: ${failure}`)
-  // Its background process dies if the device changes namespaces before it has set that up.
+  // Wait until wireguard-go responds: it dies if the device changes namespaces before its setup has finished.
   await sendCommand(name, ['get=1'])
 }
 

@@ -110,7 +110,7 @@ function restrictedPorts({ ports, ingress }: HostRules): readonly Restricted[] {
   ]
 }
 
-/** One rule for all ports with the same sources. They apply before translation, so also to relayed connections. */
+/** One rule for all ports with the same sources. The rules run before DNAT, so they also cover relayed connections. */
 function sourceRules(ports: readonly Restricted[], family: Family): readonly string[] {
   const ip = ipOf(family)
   const byCondition = new Map<string, number[]>()

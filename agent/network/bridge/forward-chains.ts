@@ -17,13 +17,13 @@ export interface ForwardTable {
   readonly chains: readonly ForwardChain[]
   readonly hasOwnChain: boolean
   readonly hasDockerIsolation: boolean
-  /** Interfaces that its rules compare with. */
+  /** Interface names that the table's rules match on. */
   readonly interfaces: ReadonlySet<unknown>
 }
 
 export interface ForwardChain {
   readonly name: string
-  /** Packets that match no rule are dropped, by the chain's policy or by the rule with the handle `dropsBy`. */
+  /** Packets that match no rule are dropped, by the chain's policy or by an unconditional rule. */
   readonly isDropping: boolean
   readonly dropsBy?: number
   /** Handles of rules that jump to OWN_CHAIN. */
@@ -60,7 +60,7 @@ export function forwardTable(family: string, name: string, objects: readonly Nft
   }
 }
 
-/** Interfaces that the rule compares with. */
+/** Interface names that the rule matches on. */
 export function interfacesOf({ expr }: NftRule): readonly unknown[] {
   return expr.flatMap(({ match }) => {
     const { left, right } = (match ?? {}) as { left?: { meta?: { key?: string } }; right?: unknown }
@@ -118,7 +118,7 @@ function verdictOf(rule: NftRule): Verdict | undefined {
   return target === undefined ? undefined : { target, isFinal: 'goto' in statement }
 }
 
-/** Whether the rule is an unconditional RETURN, like the one that dockerd puts at the end of USER_CHAIN. */
+/** dockerd puts such a rule at the end of USER_CHAIN. */
 export function isEmptyRule(rule: NftRule): boolean {
   return verdictOf(rule) === 'return'
 }

@@ -50,7 +50,6 @@ export class HostForwarding {
 
   /**
    * Records the other bridges before forwarding is enabled. Call it before writing the rules, and turnOn() after.
-   * @param ours names of our bridges
    * @param wasOn forwarding was on until just now, so other engines may be using their bridges
    * @returns whether closedWith() has changed
    */

@@ -28,7 +28,7 @@ export class KeyedRules {
     this.withIngress({ add: ingress, remove: [] })
   }
 
-  // Each method returns a function that undoes the change.
+  // The following methods change this object in place, and return a function that undoes the change.
 
   withBridge(bridge: BridgeSettings): Undo {
     return change(this.#bridges, { add: [bridge], remove: [] }, bridgeKey)

@@ -5,13 +5,13 @@ import { dropsForwarded, legacyWarnings } from './legacy-firewall.ts'
 
 function rule(
   verdict: LegacyRule['verdict'],
-  more: { from?: string; to?: string; hasMore?: boolean } = {},
+  more: { from?: string; to?: string; hasOtherConditions?: boolean } = {},
 ): LegacyRule {
-  const { from = '', to = '', hasMore = false } = more
+  const { from = '', to = '', hasOtherConditions = false } = more
   return {
     from: { name: from, isInverted: false },
     to: { name: to, isInverted: false },
-    hasOtherConditions: hasMore,
+    hasOtherConditions: hasOtherConditions,
     verdict,
   }
 }
@@ -20,7 +20,7 @@ const ACCEPTED = [rule('accept', { from: 'shoal0' }), rule('accept', { to: 'shoa
 test('a closed chain of iptables-legacy drops packets that no rule accepts', () => {
   for (const [what, rules, isDropping] of [
     ['an open policy', [rule('accept')], false],
-    ['a closed policy', [rule('drop', { hasMore: true }), rule('drop')], true],
+    ['a closed policy', [rule('drop', { hasOtherConditions: true }), rule('drop')], true],
     ['bridges that are accepted', [...ACCEPTED, rule('drop')], false],
     ['one direction only', [...ACCEPTED.slice(0, 1), rule('drop')], true],
     [
@@ -29,7 +29,7 @@ test('a closed chain of iptables-legacy drops packets that no rule accepts', () 
       false,
     ],
     ['a drop of other interfaces', [rule('drop', { from: 'eth0', to: 'eth1' }), rule('accept')], false],
-    ['replies alone', [rule('accept', { hasMore: true }), rule('drop')], true],
+    ['replies alone', [rule('accept', { hasOtherConditions: true }), rule('drop')], true],
     ['a chain of the user that drops', [rule(3), rule('accept'), rule('next'), rule('drop')], true],
     ['a chain of the user that returns', [rule(3), rule('accept'), rule('next'), rule('next'), rule('return')], false],
   ] as const)

@@ -34,7 +34,7 @@ export function challengeAnswer(query: Packet, zones: readonly ChallengeZone[]):
   if (zone === undefined || question.class !== 'IN' || /^[AI]XFR$/.test(question.type)) return reply(query, REFUSED)
   const answers = name === zone.name ? recordsOf(zone, question) : []
   if (answers.length > 0) return reply(query, AUTHORITATIVE, { answers })
-  // Resolvers also ask for A, CAA and DNSKEY, and take only an answer with the SOA record as "no such record".
+  // Resolvers also query A, CAA and DNSKEY, and accept a negative response only if it has the SOA record.
   return reply(query, AUTHORITATIVE | (name === zone.name ? 0 : NXDOMAIN), { authorities: [soaOf(zone, zone.name)] })
 }
 

@@ -57,7 +57,7 @@ export class ContainerResolvers implements AsyncDisposable {
     return record.endpoints.length > 0 && asksByHost(record.container, this.#deps.hostResolver(), hasIpv6(record))
   }
 
-  /** @param isAgain an earlier daemon's rules may still be in the namespace */
+  /** @param mayHaveOldRules an earlier daemon's rules may still be in the namespace */
   async open(record: SandboxRecord, isAgain: boolean): Promise<void> {
     if (!this.isNeeded(record) || this.#deps.dns.isOpen(record.netnsPath)) return
     const view = { names: this.#names.of(record.container.id), upstreams: () => this.#upstreams(record) }

@@ -5,8 +5,8 @@ const SLOT = /^(.+)-(\d+)\.(.+)$/
 const ALL_TASKS = 'tasks.'
 
 /**
- * Names that depend on the client, and names of slots. Stacks on one network may each have a service `db`: clients in a
- * stack resolve it to their own (D-945).
+ * Resolves DNS names that depend on the client's group (its stack), and names of slots. Stacks on one network may each
+ * have a service `db`: clients in a stack resolve it to their own (D-945).
  */
 export class GroupNames {
   readonly #table: OverlayTable

@@ -9,7 +9,10 @@ export interface LinkState {
   readonly neighbours: readonly NeighbourInfo[]
 }
 
-/** Compares a namespace with operations. Neighbours are read only if needed: a sandbox has some for every task. */
+/**
+ * Finds the operations whose results a namespace lacks. Neighbours are read only if needed: a sandbox has some for
+ * every task.
+ */
 export function linkDifferences(
   { links }: Pick<NetworkKernel, 'links'>,
   netns: NetnsPath,
@@ -26,7 +29,7 @@ export function linkDifferences(
 /** An operation whose result is missing from the kernel. */
 export interface LinkDifference {
   readonly operation: LinkOperation
-  /** Text for a message, after "is" or "has". */
+  /** What the kernel has instead, as text for a message, such as "missing" or "down". */
   readonly found: string
 }
 

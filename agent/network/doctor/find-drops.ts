@@ -105,7 +105,9 @@ function holds(right: unknown, value: string | number): boolean {
   return set !== undefined && holds(set, value)
 }
 
-/** iptables extensions do not show their ports. */
+/**
+ * Whether the statement matches on a port. Assumed for iptables' protocol extensions, which do not show their ports.
+ */
 function namesPort(statement: Readonly<Record<string, unknown>>, { Protocol }: Packet): boolean {
   const { payload } = (statement['match'] as Match | undefined)?.left ?? {}
   const { name = '' } = (statement['xt'] ?? {}) as { readonly name?: string }

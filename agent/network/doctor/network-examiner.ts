@@ -190,7 +190,7 @@ export class NetworkExaminer {
     return closed.flat().map(each => ({ ...each, IsHostUp: up.has(hostOf(each)) }))
   }
 
-  /** Lists dropping chains; needed only if packets are lost. */
+  /** Lists other firewalls' chains that drop the cluster's traffic; needed only if packets are lost. */
   async #findDrops(): Promise<readonly FirewallDrop[]> {
     const { kernel, overlays, logger } = this.#deps
     const tunnelPorts = new Set(

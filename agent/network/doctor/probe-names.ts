@@ -11,7 +11,7 @@ import { RESOLVER_ADDRESS } from '../dns/dns-server.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { isSameSet, RESTART_REMEDY } from './overlay-faults.ts'
 
-/** DNS query timeout. Short, because the resolver runs in this process. */
+/** Short, because the resolver runs in this process. */
 const ANSWER_MS = 1200
 const USUAL_MS = 100
 

@@ -242,7 +242,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
   }
 }
 
-/** A key of this host that a peer can be reached with. */
+/** The WireGuard session with a peer under one key generation. */
 export interface PeerKey {
   readonly generation: number
   /** 0: never. */

@@ -25,7 +25,7 @@ export function affinityRules({ backends }: OverlayService, port: string): reado
 }
 
 /**
- * Commands that create and delete the maps of remembered clients, to run before and after changes of the rules that use
+ * Commands that create and delete the sets of remembered clients, to run before and after changes of the rules that use
  * them. The chain `remember` records each new connection after its backend was chosen.
  */
 export function changeMemory(

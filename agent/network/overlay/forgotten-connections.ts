@@ -8,7 +8,6 @@ export class ForgottenConnections {
   #udp = new Set<string>()
   #work: Promise<void> | undefined
 
-  /** @param end deletes the connections to these addresses */
   constructor(end: (tcp: ReadonlySet<string>, udp: ReadonlySet<string>) => Promise<void>) {
     this.#end = end
   }

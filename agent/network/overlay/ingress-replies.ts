@@ -35,7 +35,10 @@ export class IngressReplies {
     if (!isAgain) await this.#forwardToHostname(record, paths)
   }
 
-  /** A kernel without the module nft_socket refuses these rules, which only few servers need. */
+  /**
+   * Lets clients reach a server that listens only on its host name's address. Few servers do, so a kernel that refuses
+   * the rules (no module nft_socket) only causes a warning.
+   */
   async #forwardToHostname({ netnsPath, endpoints }: SandboxRecord, paths: readonly ReplyPaths[]): Promise<void> {
     const named = endpoints.find(({ isHidden, link }) => !isHidden && link !== paths[0]?.link)
     const rules = paths.map(each => hostnameRules(each, each.family === 4 ? named?.address : named?.address6)).join('')

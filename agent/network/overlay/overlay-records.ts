@@ -10,8 +10,8 @@ import type { OverlayRecord } from '../network-records.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
 
 /**
- * Overlay tables on disk: a complete table with appended changes. It is rewritten when the changes would exceed its
- * size (D-957).
+ * Overlay tables on disk: a complete table with appended changes. The table is rewritten when the changes would exceed
+ * its size (D-957).
  */
 export class OverlayRecords {
   readonly #files: RecordFiles<OverlayRecord>
@@ -60,7 +60,7 @@ export class OverlayRecords {
     this.#room.set(id, this.#files.write(id, { table, ...(previous === undefined ? {} : { previous }) }))
   }
 
-  /** Merges each table into one file, which earlier versions can read. */
+  /** Merges each table and its appended changes into one file, which earlier versions of Shoal can read. */
   join(tables: Iterable<OverlayTable>): void {
     for (const table of tables)
       if (this.#behind.has(table.networkId) || this.#files.appended(table.networkId).length > 0)

@@ -130,7 +130,7 @@ export class EncodedLine {
   readonly bytes: Buffer
   start = 0
   end = 0
-  /** An encoded LogContext; empty if there is none. */
+  /** Offsets of the encoded LogContext; an empty range if there is none. */
   contextStart = 0
   contextEnd = 0
   dataStart = 0

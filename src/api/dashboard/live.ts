@@ -36,7 +36,7 @@ export interface LiveInfo {
   readonly hostname: string
   readonly nowMs: number
   readonly version: string
-  /** A worker has rows of itself and its own tasks alone; a host outside a cluster has none. */
+  /** A worker has rows only for itself and its own tasks; a host outside a cluster has none. */
   readonly role: 'manager' | 'worker' | 'none'
   /** The managers' addresses. */
   readonly managers: readonly string[]
@@ -50,7 +50,7 @@ export interface NodeRow {
   readonly state: 'ready' | 'down' | 'unknown' | 'disconnected'
   readonly message: string
   readonly updatedMs: number
-  /** Absent: it is not down. */
+  /** Absent unless the node is down. */
   readonly downSinceMs?: number
   readonly availability: 'active' | 'pause' | 'drain'
   /** Absent: a worker. */
@@ -101,7 +101,7 @@ export interface ServiceRow {
     /** What the rollback would change, without hidden values. Absent if the manager is too old to say. */
     readonly changes?: readonly string[]
   }
-  /** Absent: it was never updated. */
+  /** Absent if the service was never updated. */
   readonly update?: {
     readonly state: 'updating' | 'paused' | 'completed' | 'rollback_started' | 'rollback_paused' | 'rollback_completed'
     readonly startedMs: number
@@ -115,7 +115,7 @@ export interface ServiceRow {
   }
 }
 
-/** Bits of a task's flags. */
+/** The first bit of a task's flags: the task is meant to run. */
 export const TASK_WANTED = 1
 /** The task has the service's current spec: an update would not replace it. */
 export const TASK_CURRENT = 2
@@ -170,7 +170,9 @@ export interface LoadRequest {
   readonly range?: LoadRange
 }
 
-/** Nodes count the whole host. `disk` is the used share of the data root's file system, for nodes alone. */
+/**
+ * A node's sample covers its whole host. `disk` is the used share of the data root's file system; only nodes have it.
+ */
 export type LoadSample = readonly [atMs: number, cpus: number, memoryBytes: number, disk?: number]
 
 export interface LoadMessage {
@@ -208,7 +210,6 @@ export interface LogsMessage {
 export type TerminalRequest = { readonly resize: readonly [cols: number, rows: number] }
 export type TerminalMessage = { readonly exit: number } | { readonly error: string }
 
-/** Interval over which changes are batched. */
 export const CHANGE_BATCH_MS = 250
 
 /** What a manager or an agent tells its daemon. With `reset`, it has all rows and the recent events. */

@@ -45,7 +45,7 @@ export type FolderSender = (selection: FileSelection, onListed: (message: Uint8A
 export interface ClientFolder {
   /** The client's name for the folder, the same for each build; '' for none. */
   readonly key: string
-  /** Its name in the build, such as "context". */
+  /** The folder's name in the build, such as "context". */
   readonly name: string
   readonly selection: FileSelection
   readonly sender: FolderSender

@@ -114,9 +114,9 @@ export interface Database<M extends WritableMount = WritableMount> {
   readonly name: string
   /** The mount that holds its data. */
   readonly mount: M
-  /** Equal for two workloads on one host if they have the same data. */
+  /** Identifies the data's location: equal for two workloads on one host if they use the same files. */
   readonly files: string
-  /** False: it has the files, but runs an unknown command, which may be a client or a backup. */
+  /** False: the workload mounts the files, but runs an unknown command, which may be a client or a backup. */
   readonly isServer: boolean
 }
 
@@ -141,7 +141,7 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   return { name: product.name, ...data, isServer: byCommand !== undefined || runsImageServer }
 }
 
-/** The name of the database whose server a program is. */
+/** If the program is a database server, the database's name, such as "PostgreSQL". */
 export function databaseOfProgram(path: string): string | undefined {
   return PRODUCTS.find(({ server }) => server.test(path.slice(path.lastIndexOf('/') + 1)))?.name
 }

@@ -27,7 +27,6 @@ export interface ExaminedService {
   readonly Backends?: readonly string[]
 }
 
-/** Results of a node's network checks. */
 export interface NetworkExamination {
   /** The node's clock when it answered, ms since 1970. */
   readonly TimeMs: number
@@ -35,7 +34,7 @@ export interface NetworkExamination {
   readonly Networks: readonly NetworkPaths[]
   /** Managers that could not be reached, and why. */
   readonly ClosedManagers: readonly ClosedManager[]
-  /** Firewall chains that drop traffic which Shoal needs. Reported only if something does not arrive. */
+  /** Firewall chains that drop traffic which Shoal needs. Shown to the user only if packets are lost. */
   readonly Drops: readonly FirewallDrop[]
 }
 
@@ -61,7 +60,7 @@ export interface LostPath {
   readonly Address: string
   /** `all`: no reply. `large`: no reply to full-size packets. `tcp`: replies to ICMP, but not to TCP. */
   readonly Kind: 'all' | 'large' | 'tcp'
-  /** IP of the address's node, and whether it answers outside the tunnel; only for `all`. */
+  /** IP of the address's node, and whether it responds outside the tunnel. Absent for a task's address. */
   readonly Host?: string
   readonly IsHostUp?: boolean
   /** Only for `large`: size of the largest packet that got a reply, and of the full-size one. */

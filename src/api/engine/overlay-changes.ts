@@ -20,7 +20,7 @@ const KEYS = {
 
 /**
  * Reduces both tables to the endpoints, nodes and services that differ. Costs one comparison for each object that the
- * tables share; everything after it costs as much as the difference.
+ * tables share; later steps then handle only the difference.
  */
 export function differingParts<T extends OverlayTable>(from: T, to: T): { readonly from: T; readonly to: T } {
   const endpoints = difference(from.endpoints, to.endpoints, KEYS.endpoints)

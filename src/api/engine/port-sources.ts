@@ -55,7 +55,7 @@ export function checkPortSources(labels: Labels, publishedPorts: readonly number
   }
 }
 
-/** For a container or service whose ports are open without being published: no rule would see their traffic. */
+/** Rejects source labels where ports are open without being published, since no rule would see their traffic. */
 export function refusePortSources(labels: Labels, network: string): void {
   const [name] = Object.keys(portSourceLabels(labels))
   if (name !== undefined)

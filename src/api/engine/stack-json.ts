@@ -65,7 +65,7 @@ export interface StackDeployRequest extends StackRequest {
   readonly RegistryAuth?: Readonly<Record<string, string>> | null
   /** `StackPlan.ID`: refuse the deployment if the plan has changed. Only for /deploy. */
   readonly PlanID?: string
-  /** The client follows the rollout and reports to /rollout. Other clients wait meanwhile. */
+  /** The client watches the rollout and reports to /rollout. Other clients wait meanwhile. */
   readonly Watched?: boolean
   /** What the leader does if the revision fails. `rollback-or-remove` removes the stack if its first revision fails. */
   readonly OnFailure?: 'rollback' | 'rollback-or-remove'
@@ -79,7 +79,7 @@ export interface RolloutReport {
 
 /** Response of /rollout. */
 export interface RolloutAnswer {
-  /** The newest revision that a client has deployed since; 0: none. */
+  /** The newest revision that a client has deployed after the reported one; 0: none. */
   readonly ReplacedBy: number
 }
 
@@ -130,7 +130,7 @@ export interface StackPlan {
   readonly Changes: readonly StackChange[]
   /** Absent if the leader is older than 0.3.0. */
   readonly NewVolumes?: readonly NewVolume[]
-  /** A client follows a rollout of this stack now. */
+  /** A client is watching a rollout of this stack. */
   readonly Watched?: boolean
   /** Only from /file: keys without effect, and images without a digest. */
   readonly Warnings?: readonly string[]

@@ -64,7 +64,7 @@ export interface StickyVolumeJson {
 
 export interface StickyVolumeList {
   readonly Volumes: readonly StickyVolumeJson[]
-  /** Volumes of services from an older version, which would start empty on another node. */
+  /** Untracked volumes of services from an older Shoal version, which would start empty on another node. */
   readonly Loose: readonly { readonly Service: string; readonly Name: string }[]
   /**
    * Data that no service uses. `Of` is its original volume. Data that was set aside has `Expires`: a time or `never`.

@@ -38,9 +38,9 @@ function matchesGlob(text: string, pattern: string): boolean {
 }
 
 /**
- * Returns a comparison with `wanted`: as versions if it has two dots or a leading v, else as numbers or sizes (1k is
- * 1024, as in Docker's flags).
- * @returns undefined when `wanted` is none of these; the comparison returns undefined for other texts
+ * Returns a function that compares a text with `wanted`: as versions if `wanted` has two dots or a leading v, else as
+ * numbers or sizes (1k is 1024, as in Docker's flags). The function returns undefined for a text it cannot parse.
+ * @returns undefined if `wanted` cannot be parsed
  */
 export function comparerWith(
   wanted: string,

@@ -19,7 +19,7 @@ export function lastGoodOf(service: Service): LastGood | undefined {
   return isUnfinished ? { ...(previousSpec && { spec: previousSpec }), specVersion: previousSpecVersion } : undefined
 }
 
-/** Whether the service has left a spec that ran well for one that has not. */
+/** Whether the service has a last good spec whose tasks differ from those of its present spec. */
 export function canReturnToLastGood(service: Service): boolean {
   const good = lastGoodOf(service)?.spec
   return good !== undefined && !haveSameTasks(good, service.spec)

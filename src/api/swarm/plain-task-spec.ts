@@ -35,7 +35,6 @@ function plainContainer(spec: NonNullable<TaskSpec['container']>): NonNullable<T
   }
 }
 
-/** The field, unless it is empty. */
 function unlessEmpty<T extends object>(field: T): Partial<T> {
   return Object.values(field).every(isEmpty) ? {} : field
 }

@@ -21,7 +21,7 @@ export interface NodeLoadAnswer {
   readonly latest?: NodeLoad | undefined
   /** The node's share of each key that it has samples of. */
   readonly history: Readonly<Record<string, LoadSeries>>
-  /** Absent: an hour, as from all nodes of 0.1.0. */
+  /** Absent: one hour, the only range that nodes of 0.1.0 support. */
   readonly range?: KeptRange
 }
 

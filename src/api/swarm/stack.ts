@@ -9,7 +9,7 @@ export const STACK_IMAGE_LABEL = 'com.docker.stack.image'
 
 /**
  * The name that a service of `shoal up` has in its Compose file. Managers and nodes treat such a service as Compose
- * does. It has no `shoal.` prefix, because earlier managers refuse unknown labels of that kind to deployers.
+ * does. The label has no `shoal.` prefix, because older managers reject unknown `shoal.` labels from deployers.
  */
 export const COMPOSE_SERVICE_LABEL = 'compose.service'
 

@@ -33,7 +33,7 @@ export const CONSTRAINTS_NOT_SATISFIED = 'scheduling constraints not satisfied o
 
 /** The requirements for which the scheduler has left a task pending. */
 export function unmetRequirementsOf({ status, waitsFor }: Task): UnmetRequirements {
-  // Other writers of the status replace the scheduler's error, but keep the field.
+  // `unmet` may be stale: other writers of the status replace the scheduler's error, but keep that field.
   const isCurrent = status?.state === 'pending' && status.err !== '' && waitsFor === undefined
   return (isCurrent ? status.unmet : undefined) ?? unmetRequirementsIn(status?.err ?? '')
 }

@@ -16,7 +16,7 @@ export function isPausedOnRequest(message: string): boolean {
   return message.includes(ON_REQUEST)
 }
 
-/** The pause that the update's own label asks for. */
+/** The message for a pause that the service's update label asks for. */
 export function plannedPause(replaced: number, total: number): string {
   return `${pausedOnRequest('update')} after ${replaced} of ${total} tasks`
 }

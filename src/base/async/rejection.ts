@@ -13,5 +13,4 @@ export function isRejection(error: unknown): boolean {
   return REFUSALS.includes(error.kind) || (error.code === 'rpc-not-connected' && TLS_REJECTION.test(error.message))
 }
 
-/** Backoff after a rejection. */
 export const REJECTED_BACKOFF = { baseMs: 100, maxMs: 15_000 }

@@ -4,9 +4,9 @@ import { parseGoRegexp } from './go-regexp.ts'
 export interface Pcre {
   /** Without spaces and quotes. */
   readonly source: string
-  /** If it matches at all, it matches at the start. */
+  /** If the pattern matches at all, it matches at the start. */
   readonly isAnchored: boolean
-  /** It matches at most once. */
+  /** The pattern matches at most once in any input. */
   readonly isSingle: boolean
   /** Length of the shortest match. */
   readonly lengthMin: number
@@ -54,7 +54,7 @@ export function toPcre(text: string): Pcre | undefined {
   }
 }
 
-/** Alternatives, up to the closing parenthesis. @param tokens the last one first */
+/** Reads alternatives, up to the closing parenthesis. @param tokens in reverse order, so that pop() returns the next */
 function readChoices(tokens: string[], groups: string[], depth: number): readonly Term[][] | undefined {
   if (depth > DEPTH_MAX) return undefined
   let terms: Term[] = []

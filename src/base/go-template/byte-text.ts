@@ -33,7 +33,6 @@ export function byteLength(text: string): number {
   return ASCII.test(text) ? text.length : bytesOfText(text).length
 }
 
-/** The bytes from `from` up to `to` of a text. */
 export function sliceBytes(text: string, from: number, to: number): string {
   return ASCII.test(text) ? text.slice(from, to) : textOfBytes(bytesOfText(text).subarray(from, to))
 }
@@ -57,7 +56,7 @@ function textOfAnyBytes(bytes: Uint8Array): string {
   return parts.join('')
 }
 
-/** Length of the character that begins there, or 0 if it is invalid. */
+/** Length of the UTF-8 character that begins at `at`, or 0 if it is invalid. */
 function characterLength(bytes: Uint8Array, at: number): number {
   const [lead = 0, second = 0] = bytes.subarray(at, at + 2)
   if (lead < 0x80) return 1

@@ -87,7 +87,7 @@ export class FormatReader {
     }
   }
 
-  /** Argument index as in %[2]d, from 1. */
+  /** Applies an argument index as in %[2]d, counted from 1. Returns false if the index is invalid. */
   #goTo(index: string | undefined): boolean {
     if (index === undefined) return true
     this.#isReordered = true

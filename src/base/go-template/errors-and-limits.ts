@@ -37,7 +37,6 @@ export class TemplateBudget {
       throw new TooCostly(`it handles more than ${this.#limits.characters} characters`)
   }
 
-  /** Runs `run` one nesting level deeper. */
   deeper<T>(run: () => T): T {
     if (this.#depth >= DEPTH_MAX) throw new TooCostly(`exceeded maximum template depth (${DEPTH_MAX})`)
     this.#depth++

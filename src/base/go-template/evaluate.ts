@@ -24,7 +24,6 @@ type Node = Operand | Command | Call
 /** No value was piped in. `undefined` cannot mark this, because it may be piped. */
 const NOTHING = Symbol('nothing')
 type Piped = Value | typeof NOTHING
-/** Arguments of a method call. */
 interface MethodArguments {
   readonly operands: readonly Operand[]
   readonly piped: Piped
@@ -222,7 +221,7 @@ export class Evaluator {
     if (operand.kind === 'nil') this.fail(`cannot assign nil to ${type}`)
     if (operand.kind !== 'literal') return this.#checked(this.#operand(dot, operand), type)
     const { value, source } = operand
-    // A whole number from JSON fits an int parameter.
+    // As in Go, a float literal with a whole value, such as 2.0, fits an int parameter.
     if (type === 'int' && typeof value === 'number' && Number.isSafeInteger(value)) return BigInt(value)
     if (typeOf(value) !== type) this.fail(`expected ${type === 'int' ? 'integer' : type}; found ${source}`)
     return value

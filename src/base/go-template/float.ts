@@ -1,8 +1,8 @@
 /** Number of digits that JavaScript prints exactly. */
 const DIGITS_MAX = 100
 /**
- * Lower bound for %g: smaller exponents are printed in scientific notation, as are those from the precision on (six for
- * the shortest form).
+ * %g uses scientific notation for exponents below this one, and for exponents that reach the precision
+ * (SHORTEST_PRECISION if none is given).
  */
 const EXPONENT_MIN = -4
 const SHORTEST_PRECISION = 6

@@ -140,12 +140,10 @@ function incompatible(a: Value, b: Value): CallFailure {
   return new CallFailure(`incompatible types for comparison: ${typeOf(a)} and ${typeOf(b)}`)
 }
 
-/** Escapes text for HTML. */
 function escapeHtml(text: string): string {
   return text.replace(/[\0"'&<>]/g, character => HTML_ESCAPES[character] ?? character)
 }
 
-/** Escapes text for a JavaScript string literal. */
 function escapeJs(text: string): string {
   return text.replace(/[\0-\x1f\\'"<>&=]|[^\0-\x7f]/gu, character => {
     if (/[\\'"]/.test(character)) return `\\${character}`
@@ -154,7 +152,6 @@ function escapeJs(text: string): string {
   })
 }
 
-/** Escapes text for a query parameter of a URL. */
 function escapeQuery(text: string): string {
   const bytes = Array.from(bytesOfText(text), byte => {
     const character = String.fromCharCode(byte)

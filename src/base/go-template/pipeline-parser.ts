@@ -20,7 +20,6 @@ const BEGINS_COMMAND: ReadonlySet<TokenKind> = new Set([
 const INT_LIMIT = 2n ** 63n
 const DIGITS = /^(?:0[xX]_?[\da-fA-F](?:_?[\da-fA-F])*|0[oO]?(?:_?[0-7])*|0[bB](?:_?[01])+|[1-9](?:_?\d)*)$/
 
-/** Longest number literal that is read. */
 const NUMBER_LENGTH_MAX = 400
 
 /** Parses the pipeline between the braces. */

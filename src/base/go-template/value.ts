@@ -84,7 +84,6 @@ export function textList(texts: readonly string[]): GoList {
   return new GoList(texts, 'string')
 }
 
-/** Converts parsed JSON to a template value. */
 export function valueOfJson(data: unknown): Value {
   if (data === undefined || data === null) return null
   if (typeof data === 'number') return printsAsInteger(data) ? BigInt(String(data)) : data

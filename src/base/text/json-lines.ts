@@ -3,7 +3,6 @@ interface TextSource extends AsyncIterable<unknown> {
   setEncoding(encoding: 'utf8'): unknown
 }
 
-/** The objects of a stream of JSON lines. */
 export async function* jsonLines<T>(stream: TextSource): AsyncIterable<T> {
   // A chunk may end within a character.
   stream.setEncoding('utf8')

@@ -3,7 +3,7 @@ export interface Assignment {
   readonly line: number
   /** Undefined: the line has another form. Names have an underscore, so that a stray password is not taken for one. */
   readonly name: string | undefined
-  /** Undefined: its quotes are not closed, or text follows them. */
+  /** Undefined if the value's quotes are not closed, or text follows them. */
   readonly value: string | undefined
 }
 

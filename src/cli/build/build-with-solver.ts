@@ -36,7 +36,6 @@ interface Plan extends SessionResources {
   readonly call: Call | undefined
 }
 
-/** What to build. */
 export interface BuildOrder {
   /** A folder, a URL, or "-" for `stdin`. */
   readonly path: string

@@ -28,7 +28,7 @@ export async function readInput(stream: AsyncIterable<Uint8Array>): Promise<Buff
   return Buffer.concat(chunks)
 }
 
-/** Whether the daemon fetches a context, from a repository or a web server. */
+/** Whether a build context is a git or web URL, which the daemon fetches itself. */
 export function isAddress(path: string): boolean {
   return /^(https?|git|ssh):\/\/|^[\w.-]+@[\w.-]+:|^github\.com\//.test(path)
 }

@@ -49,7 +49,6 @@ export interface Table {
   readonly flags: Flags
 }
 
-/** A command: its usage, flags and implementation. */
 export interface Command extends Definition<Flags> {
   readonly run: (context: CliContext, input: Input<Flags>) => Promise<void>
 }

@@ -61,7 +61,6 @@ export function integer(help: string, options: FlagOptions = {}): Flag<number | 
   return { value: 'int', help, initial: undefined, read, rule: 'a whole number', ...options }
 }
 
-/** A whole number that is not negative. */
 export function count(help: string, options: FlagOptions = {}): Flag<number | undefined> {
   const read = (given: string) => (/^\+?\d+$/.test(given) ? Number(given) : undefined)
   return { value: 'uint', help, initial: undefined, read, rule: 'a whole number, 0 or more', ...options }

@@ -40,7 +40,6 @@ export async function credentialsJson(context: CliContext): Promise<string | und
   return entries.length === 0 ? undefined : JSON.stringify({ auths: Object.fromEntries(entries) }, undefined, '\t')
 }
 
-/** Copies the config.json into the container, to the folder of `DOCKER_CONFIG`. */
 export async function copyCredentials(context: CliContext, path: ContainerPath, text: string): Promise<void> {
   const body = packTar(tar => tar.add({ name: CONFIG_FILE, mode: 0o600 }, text))
   await context.api().json('PUT', `${path}/archive`, { query: { path: '/', noOverwriteDirNonDir: true }, body })

@@ -33,7 +33,6 @@ export function environmentOf(
   ]
 }
 
-/** Labels from files, then from flags. */
 export function labelsOf(files: readonly string[], flags: readonly string[], folder: string): readonly string[] {
   for (const text of flags) if (text === '' || text.startsWith('=')) throw badUsage(`invalid label: '${text}'`)
   return [...files.flatMap(file => readPairs(file, folder)), ...flags]

@@ -3,7 +3,6 @@ import { duration, integer, text, texts, toggle, type FlagValues } from '../comm
 import { badUsage } from '../command/parse.ts'
 import { badValue, objectOf } from './values.ts'
 
-/** Flags for restarts, health checks, stopping and logging. */
 export const LIFECYCLE_FLAGS = {
   'health-cmd': text('Health check command; the container is unhealthy while it fails'),
   'health-interval': duration('Time between health checks (default 30s)'),

@@ -2,7 +2,6 @@ import type { EndpointSettings } from '../../api/engine/engine-json.ts'
 import { parseIp } from '../../base/ip-address.ts'
 import { badValue, objectOf, pairsOf } from './values.ts'
 
-/** A network and the endpoint settings of the container on it. */
 export interface Attachment {
   readonly name: string
   readonly settings: EndpointSettings

@@ -19,7 +19,6 @@ interface Range {
   readonly last: number
 }
 
-/** Exposed and published ports of the API from the flags. */
 export function portsOf(flags: Pick<FlagValues<typeof PORT_FLAGS>, 'expose' | 'publish'>): Ports {
   const bindings: Record<string, PortBinding[]> = {}
   for (const text of flags.publish)

@@ -2,7 +2,6 @@ import { splitPair, parseGoBoolean } from '../../base/text/parse-values.ts'
 import { splitWords } from '../../base/text/split-words.ts'
 import { badUsage } from '../command/parse.ts'
 
-/** The error for an invalid value of a flag. */
 export function badValue(flag: string, value: string, rule: string): Error {
   return badUsage(`invalid argument "${value}" for "--${flag}" flag: ${rule}`)
 }
@@ -40,7 +39,6 @@ export function parseBooleanField(flag: string, key: string, value: string): boo
   throw badValue(flag, `${key}=${value}`, `${key} must be true or false`)
 }
 
-/** The items, or undefined for none, which leaves the field out of the request. */
 export function nonEmpty<T>(items: readonly T[]): readonly T[] | undefined {
   return items.length === 0 ? undefined : items
 }

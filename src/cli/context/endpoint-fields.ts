@@ -7,7 +7,6 @@ import { parseHost } from '../../client/endpoint.ts'
 const FILES: Readonly<Record<string, string>> = { ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' }
 const FIELDS = ['from', 'host', 'skip-tls-verify', ...Object.keys(FILES)]
 
-/** The endpoint of a context. */
 export interface EndpointData {
   readonly endpoint: DockerEndpoint
   readonly tls: TlsFiles

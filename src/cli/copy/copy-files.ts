@@ -15,7 +15,7 @@ export interface CopyOptions {
   readonly archive: boolean
   readonly 'follow-link': boolean
 }
-/** The API's answer about a path. */
+/** The content of the header X-Docker-Container-Path-Stat. */
 interface PathStat {
   /** A Go file mode. */
   readonly mode: number
@@ -23,7 +23,7 @@ interface PathStat {
 }
 /** A path in a container or volume. */
 export interface RemotePath {
-  /** The API route of its archives. */
+  /** The archive route of the container or volume, such as /containers/web/archive. */
   readonly route: string
   readonly query?: Readonly<Record<string, string | undefined>>
   readonly path: string

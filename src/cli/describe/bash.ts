@@ -19,12 +19,10 @@ export function findCommandSnippet(table: Table, nodes: readonly CompletionNode[
   done`
 }
 
-/** The spellings of a flag: `--name` and its short form. */
 export function spellings({ name, short }: DescribedFlag): readonly string[] {
   return [`--${name}`, ...(short === undefined ? [] : [`-${short}`])]
 }
 
-/** The completion script for bash. */
 export function bashScript(table: Table, commands: readonly DescribedCommand[]): string {
   const nodes = completionNodes(table, commands)
   return `# Completion of ${table.program} for bash.

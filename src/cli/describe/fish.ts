@@ -2,7 +2,6 @@ import type { Table } from '../command/command.ts'
 import { completionNodes, quote, valueFlags, type CompletionNode } from './completion-data.ts'
 import type { DescribedCommand, DescribedFlag } from './described.ts'
 
-/** The completion script for fish. */
 export function fishScript(table: Table, commands: readonly DescribedCommand[]): string {
   const { program } = table
   const nodes = completionNodes(table, commands)

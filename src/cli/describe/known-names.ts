@@ -22,10 +22,7 @@ export type NameKind = (typeof NAME_KINDS)[number]
 /** What completes a flag's value: names, or a list of words. Without words, the shell offers files. */
 export type ValueKind = NameKind | `words:${string}`
 
-/**
- * Placeholders in usage lines, such as CONTAINER in `[OPTIONS] CONTAINER [CONTAINER...]`, by the objects that they
- * stand for.
- */
+/** The kind of object that each placeholder of a usage line stands for. */
 const PLACEHOLDERS: Readonly<Record<string, NameKind>> = {
   CONFIG: 'configs',
   CONTAINER: 'containers',

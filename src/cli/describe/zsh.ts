@@ -3,7 +3,6 @@ import { findCommandSnippet, spellings } from './bash.ts'
 import { completionNodes, quote, type CompletionNode } from './completion-data.ts'
 import type { DescribedCommand } from './described.ts'
 
-/** The completion script for zsh. */
 export function zshScript(table: Table, commands: readonly DescribedCommand[]): string {
   const nodes = completionNodes(table, commands)
   return `#compdef ${table.program}

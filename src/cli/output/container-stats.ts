@@ -25,7 +25,7 @@ export function listStats(rows: readonly StatsRow[]): Listing<StatsRow> {
   }
 }
 
-/** @param ref the name or ID that the user gave @param stats undefined until the first measurement */
+/** @param ref the name or ID that the user gave @param stats undefined if the container could not be measured */
 export function statsRow(ref: string, stats: ContainerStatsResponse | undefined, noTrunc: boolean): StatsRow {
   const id = stats?.id ?? ''
   const named = {

@@ -74,7 +74,7 @@ function amountsOf({ Size = 0, SharedSize = -1, Containers = -1 }: ImageSummary)
 
 type Name = Pick<ImageRow, 'Repository' | 'Tag' | 'Digest'>
 
-/** Each tag with the digests of its repository, then repositories that have a digest alone. */
+/** Each tag with the digests of its repository, then the repositories that have a digest but no tag. */
 function namesOf({ RepoTags, RepoDigests }: ImageSummary, hasDigests: boolean): readonly Name[] {
   const tags = (RepoTags ?? []).filter(tag => tag !== `${NONE}:${NONE}`).map(tag => splitAt(tag, tag.lastIndexOf(':')))
   const digests = (RepoDigests ?? [])

@@ -8,7 +8,6 @@ import { apiTimeText } from './time-text.ts'
 type ConfigRow = Readonly<Record<'ID' | 'Name' | 'CreatedAt' | 'UpdatedAt', string>> & { readonly Labels: Labels }
 type SecretRow = ConfigRow & { readonly Driver: string }
 
-/** The table of secrets, sorted by name. */
 export function listSecrets(secrets: readonly Secret[], nowMs: number): Listing<SecretRow> {
   const rows = secrets.map(secret => ({ ...toRow(secret, nowMs), Driver: secret.Spec?.Driver?.Name ?? '' }))
   return {
@@ -23,7 +22,6 @@ export function listSecrets(secrets: readonly Secret[], nowMs: number): Listing<
   }
 }
 
-/** The table of configs, sorted by name. */
 export function listConfigs(configs: readonly Config[], nowMs: number): Listing<ConfigRow> {
   return {
     columns: [

@@ -4,7 +4,6 @@ const NAME_WIDTH = 20
 
 type Details = Readonly<Record<string, string | undefined>>
 
-/** The client's part of `version`. */
 export function clientVersionText(client: {
   readonly Version: string
   readonly ApiVersion: string

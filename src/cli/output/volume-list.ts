@@ -8,7 +8,6 @@ type VolumeRow = Readonly<
   Record<'Name' | 'Driver' | 'Scope' | 'Mountpoint' | 'Links' | 'Size' | 'Group' | 'Availability' | 'Status', string>
 > & { readonly Labels: Labels }
 
-/** The table of volumes, sorted by name. */
 export function listVolumes(volumes: readonly Volume[]): Listing<VolumeRow> {
   return {
     columns: [

@@ -10,7 +10,6 @@ import { getPath, textAt } from './json-path.ts'
 /** Networks, secrets and configs have names on the command line, and ids in the spec. */
 export type ReferenceLookup = (kind: 'secret' | 'config' | 'network', name: string) => Promise<string>
 
-/** Context for reading flag values. */
 export interface ReadContext {
   readonly flag: string
   readonly lookup: ReferenceLookup

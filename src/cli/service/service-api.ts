@@ -41,7 +41,6 @@ export async function updateService(
   printResponseWarnings(context, answer)
 }
 
-/** Waits for the service to converge, unless --detach is set. */
 export async function waitUnlessDetached(
   context: CliContext,
   id: string,

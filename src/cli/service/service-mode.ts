@@ -8,7 +8,7 @@ const MODES: Readonly<Record<string, string>> = {
   'global-job': 'GlobalJob',
 }
 
-/** The task counts of a command line. */
+/** The values of --replicas and --max-concurrent; undefined if a flag is absent. */
 export interface TaskCounts {
   readonly replicas: number | undefined
   readonly maxConcurrent: number | undefined

@@ -23,7 +23,6 @@ const STOP_REASONS: Readonly<Record<string, string>> = {
   rollback_completed: 'its update was rolled back',
 }
 
-/** The progress of a service. */
 export interface ServiceProgress {
   readonly name: string
   readonly done: number
@@ -34,7 +33,7 @@ export interface ServiceProgress {
   readonly isDone: boolean
   /** The update is paused on request and its new tasks are running, so nothing changes until a user acts. */
   readonly isHeld?: true
-  /** Its update is paused on request, whether or not the new tasks run. */
+  /** The update is paused on request, whether or not the new tasks run. */
   readonly isPaused?: boolean
   /** All of the service's tasks have run to completion. */
   readonly isCompleted?: boolean

@@ -38,7 +38,6 @@ export async function newServiceSpec(input: Input<typeof CREATE_FLAGS>, source: 
   return spec
 }
 
-/** The spec of a service with what the flags change. */
 export async function changedServiceSpec(
   { Spec: before }: Service,
   input: Input<typeof UPDATE_FLAGS>,

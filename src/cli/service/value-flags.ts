@@ -8,7 +8,7 @@ const CONTAINER = 'TaskTemplate.ContainerSpec'
 const LIMITS = 'TaskTemplate.Resources.Limits'
 const RESERVATIONS = 'TaskTemplate.Resources.Reservations'
 
-/** Flags that `service create` and `service update` have in common, by the groups that share defaults. */
+/** Single-value flags that `service create` and `service update` have in common. */
 export const VALUE_FLAGS: readonly ValueFlag[] = [
   [
     'endpoint-mode',

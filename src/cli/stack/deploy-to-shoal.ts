@@ -14,7 +14,6 @@ import { CLIENT_HEADERS } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
 import { watchStack } from './watch-stack.ts'
 
-/** Options of a deployment. */
 export interface DeployOptions {
   readonly prune: boolean
   readonly withRegistryAuth: boolean

@@ -21,7 +21,7 @@ export async function readRevisions(context: CliContext, stack: string): Promise
 }
 
 export interface RevisionState {
-  /** Undefined while some managers are too old to store it. */
+  /** Undefined while some managers are too old to store outcomes. */
   readonly outcome: RolloutOutcome | undefined
   readonly createdAt: string
   /** A client has deployed a newer revision. */

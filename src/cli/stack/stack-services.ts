@@ -4,12 +4,10 @@ import { ShoalError } from '../../base/errors.ts'
 import { NeedsShoalError } from '../../client/api-client.ts'
 import type { CliContext } from '../cli-context.ts'
 
-/** The list filter for the objects of a stack. */
 export function stackFilter(name: string): string {
   return JSON.stringify({ label: [`${STACK_LABEL}=${name}`] })
 }
 
-/** Services with the stack's label. */
 export async function stackServices(context: CliContext, stack: string): Promise<readonly Service[]> {
   return context.api().get('/services', { status: true, rollout: true, filters: stackFilter(stack) })
 }
@@ -30,7 +28,6 @@ export async function requireStackApi(context: CliContext): Promise<void> {
   throw new NeedsShoalError('only Shoal managers support plans and revisions of stacks')
 }
 
-/** The API route of a stack. */
 export function stackPath(stack: string): `/shoal/stacks/${string}`
 export function stackPath<Part extends string>(stack: string, what: Part): `/shoal/stacks/${string}/${Part}`
 export function stackPath(stack: string, what = ''): string {

@@ -23,7 +23,6 @@ export const SETTING_FLAGS = {
   'task-history-limit': integer('Number of old tasks to retain per replica (default 5)'),
 }
 
-/** Applies the flags to the settings of a swarm. */
 export function withSettings(spec: SwarmSpec, flags: FlagValues<typeof SETTING_FLAGS>): SwarmSpec {
   const history = flags['task-history-limit']
   const heartbeat = flags['dispatcher-heartbeat']
@@ -47,7 +46,6 @@ export function withSettings(spec: SwarmSpec, flags: FlagValues<typeof SETTING_F
   }
 }
 
-/** The changes of the flags to the CA's settings. */
 export function caChanges(flags: FlagValues<typeof CA_FLAGS>): CaConfig {
   const expiry = flags['cert-expiry']
   const external = flags['external-ca']

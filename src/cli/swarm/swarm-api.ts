@@ -26,7 +26,6 @@ export async function updateSwarm(
   await context.api().post('/swarm/update', spec, { version: Version?.Index ?? 0, ...query })
 }
 
-/** The command with which another host joins. */
 export async function joinCommand(context: CliContext, role: Role, nodeId: string): Promise<string> {
   const [{ JoinTokens }, node] = await Promise.all([
     readSwarm(context),

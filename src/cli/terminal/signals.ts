@@ -2,7 +2,6 @@ import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
 import type { CliContext } from '../cli-context.ts'
 
-/** Signals to forward. */
 const SIGNALS = [
   'SIGHUP',
   'SIGINT',

@@ -3,7 +3,6 @@ import type { CliContext } from '../cli-context.ts'
 /** A window size, with the API's names for height and width. */
 export type WindowSize = Readonly<Record<'h' | 'w', number>>
 
-/** The window size of the output's terminal. */
 export function windowSize({ stdout }: CliContext): WindowSize | undefined {
   const { isTTY, rows = 0, columns = 0 } = stdout
   return isTTY === true && rows > 0 && columns > 0 ? { h: rows, w: columns } : undefined

@@ -41,7 +41,6 @@ export interface RollOutOptions {
   readonly rollback: boolean
   readonly prune: boolean
   readonly withRegistryAuth: boolean
-  /** Risks need no confirmation. */
   readonly isAgreed: boolean
   /** Downgrades need no confirmation. Set by --pull, which explicitly asks for the file's tags. */
   readonly mayDowngrade: boolean
@@ -79,7 +78,7 @@ interface DeployResult extends PlanAndState {
 
 /**
  * Plans a request, deploys it and watches the rollout. If nothing changes, watches any unfinished rollout.
- * @param start the stack before the request was made
+ * @param initialState the stack before the request was made
  * @throws ShoalError `stack-changed`, `not-confirmed`, `stack-failed`, `connection-lost`
  */
 export async function rollOut(
@@ -198,7 +197,7 @@ async function planAndDeploy(
   }
 }
 
-/** Older managers ignore SkippedServices, and would prune them. */
+/** Older managers ignore SkippedServices, and would prune the unselected services. */
 function assertSparesUnselected({ Changes }: StackPlan, { unselected }: RollOutOptions): void {
   const lost = Changes.find(
     ({ Kind, Action, Name }) => Kind === 'service' && Action === 'remove' && unselected.includes(Name),

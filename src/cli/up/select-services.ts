@@ -14,7 +14,7 @@ type SelectionFlags = Readonly<
     Record<'services' | 'scale', readonly string[]> & { pull: boolean | 'never' }
 >
 
-/** The services to deploy: the named ones, or all if none is named. @throws ShoalError `bad-usage` */
+/** The named services with their pre-start jobs, or all services if none is named. @throws ShoalError `bad-usage` */
 export function selectServices(
   { services }: StackModel,
   named: readonly string[],

@@ -131,7 +131,7 @@ function downtimeLines(spec: Spec, { Services }: StackRequest): readonly string[
  */
 function withoutNodes(change: StackChange, { Services }: StackRequest): StackChange {
   const { ReplicatedJob, GlobalJob } = Services?.find(({ Name }) => Name === change.Name)?.Mode ?? {}
-  // Jobs keep their nodes, from which showChanges() derives "runs again".
+  // Jobs keep their nodes, from which formatChanges() derives "runs again".
   if (ReplicatedJob != null || GlobalJob != null) return change
   return {
     ...change,

@@ -52,7 +52,7 @@ function convertNetwork(scope: Scope, key: string, network: NetworkModel): Netwo
 
 /**
  * Network attachments of a service with its short name as an alias, sorted by name, or by priority if given.
- * @param further additional aliases on all networks
+ * @param extraAliases additional aliases on all networks
  */
 export function convertAttachments(
   scope: Scope,

@@ -9,7 +9,7 @@ export interface FoundKey {
   readonly paths: readonly KeyPath[]
 }
 
-/** Keys in the model that a rule matches, without keys below one that matches already. */
+/** The model's keys whose rule passes `isSelected`. Keys nested in one that was found already are omitted. */
 export function findKeys(model: StackModel, fits: (rule: KeyRule) => boolean): readonly FoundKey[] {
   const found: FoundKey[] = []
   for (const [key, rule] of KEY_RULES) {

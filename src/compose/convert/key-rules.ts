@@ -13,7 +13,7 @@ export interface KeyRule {
   readonly note: string
 }
 
-/** Keys of one parent, separated by blanks; "{a b}" after a key lists the keys below it. */
+/** Keys that share a rule, separated by spaces. */
 type Group = readonly [verdict: Verdict, keys: string, note: string]
 
 const SERVICE = 'services.<name>'

@@ -2,7 +2,6 @@ import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { KeyPath, StackModel } from '../model.ts'
 
-/** Shared by all parts of a conversion. */
 export interface Scope {
   /** The stack's name. */
   readonly stack: string

@@ -10,7 +10,6 @@ export function omitEmpty<T extends object>(fields: { readonly [K in keyof T]?: 
   return entries.length === 0 ? undefined : (Object.fromEntries(entries) as T)
 }
 
-/** A map without some of its keys. */
 export function without(map: Named<string> | null | undefined, ...keys: readonly string[]): Named<string> {
   return Object.fromEntries(Object.entries(map ?? {}).filter(([key]) => !keys.includes(key)))
 }

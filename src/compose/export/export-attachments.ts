@@ -7,7 +7,6 @@ import type { Named } from '../model-parts.ts'
 import type { AttachmentModel, MountModel, PortModel } from '../model-service.ts'
 import { omitEmpty, without, type Definitions } from './definitions.ts'
 
-/** Shared by all services of an export. */
 export interface ExportScope {
   readonly stack: string
   /** The cluster's networks, in the form of their create requests. */

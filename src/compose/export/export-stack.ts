@@ -20,8 +20,8 @@ export interface RunningStack {
 }
 
 /**
- * The inverse of convertStack(), as far as a file can say it. Secrets and configs are external. Services whose names do
- * not begin with the stack's are left out.
+ * The inverse of convertStack(), as far as a file can express the stack. Secrets and configs are external. Services
+ * whose names lack the stack's prefix are left out.
  */
 export function exportStack({ name: stack, services, networks }: RunningStack): StackModel {
   const scope: ExportScope = {

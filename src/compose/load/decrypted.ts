@@ -11,7 +11,6 @@ import type { TextFiles } from './text-files.ts'
 /** Shorter decrypted values are not searched for in other text, because they would match by chance. */
 const MATCH_LENGTH_MIN = 6
 
-/** Parses the text of an environment file. */
 export type ParseLines = (text: string, report: ReportLine) => readonly EnvLine[]
 
 /** Reads the files of one load that may be in sops format, and tracks which model keys hold decrypted values. */
@@ -38,7 +37,7 @@ export class Decrypted {
     return typeof opened === 'string' ? `cannot decrypt ${this.#files.shown(path)}: ${opened}` : opened
   }
 
-  /** The text of a stack file. */
+  /** Reads a stack file, and decrypts it if needed. Undefined after an error, which is added to `faults`. */
   stackText(path: string, faults: Faults): string | undefined {
     const text = this.#files.text(path, faults)
     const opened = text === undefined ? undefined : this.open(Buffer.from(text), path)
@@ -66,8 +65,8 @@ export class Decrypted {
   }
 
   /**
-   * Notes that a variable's value is put at a key, if it is a decrypted value or is made from one.
-   * @param text the item, if the key is in a list
+   * Records `path` as decrypted if the variable value that is used there is, or contains, a decrypted value.
+   * @param text the list item, if the path ends in a list
    */
   use(path: KeyPath, value: string | null | undefined, text = ''): void {
     if (!value || this.#values.size === 0) return

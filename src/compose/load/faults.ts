@@ -2,14 +2,13 @@ import { ShoalError } from '../../base/errors.ts'
 import type { KeyPath, Place, UnsetVariable } from '../model.ts'
 import { pathText } from './yaml/tree.ts'
 
-/** Limit for reported errors. */
 const REPORTED_MAX = 20
 /** Further errors and warnings are only counted. */
 const KEPT_MAX = 1_000
 /** Long keys are truncated, because a key is repeated in the message for every value below it. */
 const KEY_SHOWN_MAX = 200
 
-/** Removes what must not be shown. */
+/** Redacts decrypted values from an error's key path and message. */
 type Conceal = (path: KeyPath, message: string) => readonly [path: KeyPath, message: string]
 
 /** Collects the errors of all files, so that they are reported together before anything is changed. */

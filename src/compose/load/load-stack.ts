@@ -67,8 +67,8 @@ export function projectFolder({ files: [first = '-'], folder }: Pick<LoadOptions
 }
 
 /**
- * Loads a text that was sent to a daemon, without reading any file or variable.
- * @throws ShoalError `bad-stack-file`, also for keys that would need them
+ * Loads a stack file that was sent to a daemon as text, without reading any other file or variable.
+ * @throws ShoalError `bad-stack-file`, also for keys that need a file or variable
  */
 export async function loadStackText(text: string): Promise<StackModel> {
   const bytes = Buffer.from(text)

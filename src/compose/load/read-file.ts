@@ -37,7 +37,6 @@ export interface LoadScope {
   readonly dotEnvVariables: Environment
   readonly onVariable?: ((name: string, value: string | undefined) => void) | undefined
   readonly onOmitted?: ((omitted: Omitted) => void) | undefined
-  /** Called for unset variables. */
   missing(place: Place, path: KeyPath, name: string, hasDefault: boolean): void
 }
 /** Base folder of relative paths, and variables, of a file. */

@@ -30,7 +30,7 @@ export class TextFiles {
   exists(path: string): boolean {
     return !this.isSealed && statSync(resolve(this.#folder, path), { throwIfNoEntry: false })?.isFile() === true
   }
-  /** Undefined when the file is missing, which is reported; `from` is the position that refers to it. */
+  /** Reads a file. If that fails, reports the error at `from`, the key that names the file, and returns undefined. */
   bytes(
     path: string,
     faults: Faults,

@@ -18,7 +18,6 @@ interface VariableRules {
   readonly odd?: (text: string) => void
 }
 
-/** An invalid use of a variable. */
 export class VariableFault extends Error {}
 
 /** Defaults with variables in them are read recursively. */
@@ -56,7 +55,7 @@ export function interpolate(text: string, rules: VariableRules): string {
   }
 }
 
-/** The expression between the braces. */
+/** Expands the text between the braces of `${…}`. */
 function expression(text: string, rules: VariableRules): string {
   const name = match(NAME, text, 0)
   if (name === undefined) throw badVariable(`\${${text}}`)

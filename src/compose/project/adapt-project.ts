@@ -43,7 +43,7 @@ export interface Project {
 
 /**
  * Turns a model that was written for Compose on one computer into one that does the same on a cluster.
- * @throws ShoalError `bad-stack-file` with all that must be changed
+ * @throws ShoalError `bad-stack-file` listing everything that the user must change
  */
 export function adaptProject(loaded: StackModel, options: ProjectOptions): Project {
   const faults = new Faults()

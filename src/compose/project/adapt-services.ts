@@ -84,7 +84,7 @@ export function keepsImageVolumes(service: ServiceModel): boolean {
 
 /**
  * Applies Compose's implicit behaviour to the services. Call it when their mounts are final.
- * @param isChanged false for a service whose tasks must not be replaced because of these defaults
+ * @param mayChange false for a service whose tasks must not be replaced because of these defaults
  */
 export function withComposeDefaults(model: StackModel, isChanged: (name: string) => boolean): StackModel {
   const dependencies = Object.values(model.services).flatMap(({ depends_on: others = {} }) => Object.entries(others))

@@ -26,7 +26,7 @@ export interface DataFolder {
   readonly source: string
   /** What a new volume is filled with. A file lies in the volume under its own name. */
   readonly content: 'none' | 'folder' | 'file'
-  /** The paths in the volume that are mounted by themselves, and so must exist. */
+  /** Subpaths of the volume that have mounts of their own, and so must exist. */
   readonly subpaths: readonly string[]
 }
 

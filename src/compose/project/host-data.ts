@@ -14,7 +14,7 @@ export interface HostNodes {
   readonly writers: ReadonlySet<string>
   /** By host path: the node on which any service of the stack writes it, or did before it was removed. */
   readonly paths?: ReadonlyMap<string, string>
-  /** The default node: the one that the CLI is connected to, just as Compose uses its daemon's host. */
+  /** The node that the CLI is connected to, just as Compose uses its daemon's host. */
   readonly first: string
 }
 
@@ -35,7 +35,7 @@ function hasFixedNodes({ deploy }: ServiceModel): boolean {
 /**
  * Constrains the services that write a host path, or read what another writes, to one node. The scheduler sends their
  * volumes there.
- * @param isChanged whether a service may get other mounts, which replaces its tasks
+ * @param mayChange whether a service may get other mounts, which replaces its tasks
  */
 export function withHostNodes(
   model: StackModel,

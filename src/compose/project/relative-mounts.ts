@@ -163,7 +163,6 @@ function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { ro
   ]
 }
 
-/** A mount, with the service and the stack file that declare it. */
 interface MountUse {
   readonly mount: MountModel
   readonly service: ServiceModel

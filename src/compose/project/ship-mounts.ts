@@ -125,7 +125,10 @@ export class MountShipper {
     return { ...result, volumes: [...volumes.values()] }
   }
 
-  /** A file as a config, or as a secret if plans and users who may read configs should not see it. */
+  /**
+   * Sends a single file as a config, or as a secret if it looks confidential. Undefined if it must become an image: a
+   * folder, an empty file or a large one.
+   */
   #inline(
     { path, tree }: Shipment,
     { target = '' }: MountModel,

@@ -3,7 +3,7 @@ import type { AuditEntry } from '../../api/dashboard/access.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 
-/** Entries in memory, and the limit for those that wait for a slow disk. */
+/** Maximum number of entries kept in memory, and of entries queued for a slow disk. */
 export const ENTRIES_MAX = 1000
 /** A file of this size becomes FILE.1, and replaces the earlier one. */
 export const FILE_BYTES_MAX = 2 * 2 ** 20

@@ -40,7 +40,7 @@ export function createLiveBackend({ info, manager, agent, clock }: LiveBackendDe
   }
 }
 
-/** Joins the parts of each change, so that pages never see half of one. */
+/** Joins the chunks of each change, so that the dashboard never sees half of one. */
 async function* managerRows(client: RpcClient, signal: AbortSignal): AsyncIterable<RowChanges> {
   let parts: RowChanges[] = []
   for await (const { json, more } of client.stream(MANAGER_ADMIN_RPC.followRows, streamOf({}), { signal })) {

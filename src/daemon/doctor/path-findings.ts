@@ -13,7 +13,7 @@ export interface ExaminedNode {
   readonly name: string
   /** Its address on the network. */
   readonly address: string
-  /** Where its tunnels end, and where its connection to the leader comes from. */
+  /** The node's tunnel endpoint. `seenAddress` is the source address of its connection to the leader. */
   readonly dataAddress: string
   readonly seenAddress: string
   readonly examination: NetworkExamination
@@ -147,7 +147,7 @@ function wrongChecksums(network: ExaminedPaths): readonly NetworkFinding[] {
   )
 }
 
-/** Tasks that are reachable from their own node, but not from another node that reaches it. */
+/** Tasks that their own node reaches, but another node does not, although the two nodes reach each other. */
 function cutOffTasks(network: ExaminedPaths): readonly NetworkFinding[] {
   const broken = brokenPaths(network, 'all')
   const isLost = (by: ExaminedNode, address: string): boolean =>
@@ -214,7 +214,6 @@ function finding(
   return { Code, Nodes: [node.name], Network: network.name, ...words }
 }
 
-/** A broken path from one node to another. */
 interface BrokenPath<Node> {
   readonly from: Node
   readonly to: Node

@@ -8,7 +8,7 @@ import type { Networks } from '../../../agent/network/networks.ts'
 
 /** Delay until a new node has its networks, and the others know it. */
 const SETTLE_MS = 3_000
-/** Consecutive checks before a fault counts as persistent. */
+/** Consecutive failed checks before a fault counts as persistent. */
 const CHECKS_MIN = 3
 /** Interval for checking a persistent fault again. */
 const RECHECK_MS = 60_000

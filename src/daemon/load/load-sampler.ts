@@ -75,7 +75,7 @@ export class LoadSampler {
     return { latest: this.#latest, history: Object.fromEntries(history) }
   }
 
-  /** Like answer(), but for any range. */
+  /** Like lastHour(), but for any range. */
   async history(keys: readonly string[], range: LoadRange): Promise<NodeLoadAnswer> {
     if (range === '1h') return this.answer(keys)
     return { latest: this.#latest, history: await this.#deps.kept.history(keys, range), range }

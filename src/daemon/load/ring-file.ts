@@ -18,7 +18,7 @@ export class RingFile {
     this.#steps = steps
   }
 
-  /** Adds to what the slot has of that step. Not synced: the kernel writes it with other data. */
+  /** Adds `sums` to the stored sums of the step. Does not fsync: the kernel flushes it with other data. */
   async add(step: number, sums: LoadSums): Promise<void> {
     await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 })
     const file = await open(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600)

@@ -4,7 +4,6 @@ import type { ManagerStatusResponse } from '../../api/generated/control.ts'
 import type { NodeLoad } from '../../api/generated/load.ts'
 import { GaugeSet } from './gauge-set.ts'
 
-/** Sources of the metrics that each node has of itself. */
 export interface NodeSources {
   /** Undefined without a manager that responds. */
   readonly managerStatus: () => Promise<ManagerStatusResponse | undefined>

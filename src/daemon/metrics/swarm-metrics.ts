@@ -2,7 +2,6 @@ import { Gauge, type Registry } from 'prom-client'
 import type { ManagerStatusResponse, ObjectCount } from '../../api/generated/control.ts'
 import { TASK_STATE_NUMBERS } from '../../api/swarm/task-state.ts'
 
-/** Data sources for the swarm's metrics. */
 export interface SwarmSources {
   /** Undefined outside a swarm. */
   readonly member: () =>

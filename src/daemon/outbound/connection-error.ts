@@ -29,7 +29,6 @@ const REASONS: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: 'has a certificate for another name',
 }
 
-/** Why an outgoing request failed. */
 export interface RequestFailure {
   /** Shoal's own description, without any part of the address. */
   readonly error: string

@@ -1,5 +1,6 @@
 /**
- * A minimal HTTP client with one connection per request. undici would add 11 MB to a leader that only sends heartbeats.
+ * A minimal HTTP client with one connection per request. undici would add 11 MB to a leader that only pings a
+ * monitoring service.
  */
 import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'

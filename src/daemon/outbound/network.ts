@@ -22,7 +22,7 @@ export class Network {
   /** Cached TLS context. Parsing the host's CA bundle costs more than a handshake. */
   #trust: { readonly roots: string; readonly context: SecureContext } | undefined
 
-  /** @param isOutdated called once a connection is open; if it returns true, `connect` fails */
+  /** @param isMessageOutdated called once a connection is open; if it returns true, `connect` fails */
   constructor({ proxies, roots }: NetworkSettings, isOutdated?: () => Promise<boolean>) {
     this.#isOutdated = isOutdated
     this.proxies = proxies

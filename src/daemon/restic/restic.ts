@@ -258,7 +258,6 @@ interface ResticFolders {
   readonly cache: string
 }
 
-/** What restic finds in its working directory. */
 interface ResticWorkdirContents {
   /**
    * Host folders to mount in restic's working directory, by the name under which they appear. Mounts give stable paths,

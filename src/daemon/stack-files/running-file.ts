@@ -27,7 +27,7 @@ export async function runningFile(running: RunningStack): Promise<RunningFile> {
     const gaps = running.services.flatMap(spec => gapsOf(spec, specs.get(spec.Name)))
     return { text: header(running.name, gaps) + body, specs }
   } catch (error) {
-    // The header moves the lines, so the positions are left out.
+    // Strip line and column numbers: the header shifts the lines, so they would be wrong.
     const gaps = messageOf(error)
       .replaceAll(/^\S+:\d+:\d+: /gm, '')
       .split('\n')
@@ -63,7 +63,7 @@ function gapsOf(running: ServiceSpec, exported: ServiceSpec | undefined): readon
     .map(path => `service ${name}: ${path}`)
 }
 
-/** With the managers' defaults, and without the digest that a deployment looks up. */
+/** Normalizes a spec for comparison: adds the managers' defaults, and drops the image digest. */
 function comparable(json: ServiceSpec): ServiceSpec {
   const { Mode, ...spec } = serviceSpecToJson(plainServiceSpec(serviceSpecFromJson(json)))
   const container = spec.TaskTemplate?.ContainerSpec

@@ -94,7 +94,7 @@ function ipamOf(network: Network): RunningStack['networks'][number]['IPAM'] {
   return { Driver: Driver?.Name, Options: Driver?.Options, Config }
 }
 
-/** With networks by name, and without the number of replicas that autoscaling has set. */
+/** The service's spec as a client would send it: networks by name, and no replica count if it is autoscaled. */
 function askedSpec({ spec, autoscale }: Service, networks: readonly Network[]): ServiceSpec | undefined {
   if (spec === undefined) return undefined
   const json = serviceSpecToJson(autoscale === undefined ? spec : { ...spec, replicated: {} })

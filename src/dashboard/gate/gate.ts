@@ -27,7 +27,7 @@ export type Pass = (incoming: IncomingMessage, response: ServerResponse, visitor
 export interface GateDeps {
   readonly sessions: Sessions
   readonly pageFolder: string
-  /** Whether browsers may call the gate by this host name or address (lower case, no port, no brackets). */
+  /** Whether this host name or address is allowed in the Host header (lower case, no port, no brackets). */
   readonly isOwnName: (name: string) => boolean
   readonly pass: Pass
   /** Handles unauthenticated requests below PUBLIC_PATH. Absent: there are no public routes. */

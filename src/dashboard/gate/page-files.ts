@@ -47,7 +47,7 @@ export function pageFileAt(path: string): string | undefined {
   return FILES.has(name) ? name : undefined
 }
 
-/** Serves the page's files. They hold no data of the cluster, so they need no key. */
+/** Serves the page's static files. They hold no cluster data, so they need no authentication. */
 export class PageFiles {
   readonly #folder: string
   readonly #loaded = new Map<string, Loaded>()

@@ -82,7 +82,7 @@ export function changeSummary(stack: string, change: StackChange): string {
 /** The old and new values of a change. Most are hidden from roles below admin. */
 export function changedValues(change: StackChange): readonly SpecChange[] {
   return ownFields(change).flatMap(({ Path, Before, After }) =>
-    // Zero replicas are a value, while specChanges() takes a zero for a field that is left out.
+    // Zero replicas is a real value, but specChanges() treats zero as an absent field.
     Path.endsWith('.Replicas')
       ? specChanges(JSON.stringify(Before), JSON.stringify(After), Path)
       : specChanges(Before, After, Path),

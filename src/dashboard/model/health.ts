@@ -101,7 +101,6 @@ export function isUpdating({ update }: ServiceRow): boolean {
   return update !== undefined && !update.state.endsWith('completed')
 }
 
-/** The state of the update in progress. */
 export function updateText({ update }: ServiceRow): string {
   return UPDATE_TEXTS[update?.state ?? ''] ?? ''
 }

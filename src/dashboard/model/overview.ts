@@ -13,7 +13,7 @@ const STEADY_MS = 10_000
 
 /** A replica with its attempts, which users know as one task: `web.3`. */
 export interface Slot {
-  /** Stays the same across restarts, and names its page. */
+  /** Identifies the slot across restarts, and in the URL of its page. */
   readonly key: string
   readonly name: string
   readonly service: ServiceRow

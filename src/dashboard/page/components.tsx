@@ -98,7 +98,7 @@ export function Panel({
   )
 }
 
-/** On a narrow screen it scrolls sideways by itself, or with `isStacked` puts the cells of a row below each other. */
+/** A table that scrolls sideways on a narrow screen, or with `isStacked` stacks the cells of each row. */
 export function Table({
   label,
   columns,

@@ -12,7 +12,6 @@ import type { TroubleGroup } from '../model/troubles.ts'
 import type { LiveFeed } from './live-feed.ts'
 import { request } from './session.ts'
 
-/** What every view gets. */
 export interface Dashboard {
   readonly session: Session
   readonly feed: LiveFeed
@@ -97,8 +96,8 @@ export function useLogs(services: readonly string[], tasks: readonly string[], t
 }
 
 /**
- * GETs a path, and again when `trigger` changes; the last answer stays meanwhile.
- * @param path undefined: nothing to get
+ * GETs a path, and again when `trigger` changes. The previous response is kept meanwhile.
+ * @param path undefined disables the request
  */
 export function useGet<P extends string>(
   path: Path<'GET', P> | undefined,
@@ -124,7 +123,6 @@ export function useGet<P extends string>(
   return result.path === path ? result : {}
 }
 
-/** The address of a view. */
 export function linkTo(view: string, name?: string): string {
   return `#/${view}${name === undefined ? '' : `/${encodeURIComponent(name)}`}`
 }

@@ -7,7 +7,7 @@ interface DialogProps extends Children {
   readonly title: string
   /** Text of the button that submits. */
   readonly action: string
-  /** Receives a function that reads a field by name. If it rejects, the dialog stays open and shows the error. */
+  /** `field` reads an input by name. If the returned promise rejects, the dialog stays open and shows the error. */
   readonly onSubmit: (field: (name: string) => string) => Promise<unknown>
 }
 

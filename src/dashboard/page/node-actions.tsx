@@ -30,7 +30,6 @@ export function Availability({ node, slots }: Pick<NodeSummary, 'node' | 'slots'
   )
 }
 
-/** The button that removes a node. Shown only for a worker that is down. */
 export function RemoveNode({ node }: { readonly node: NodeRow }): VNode | null {
   const { session, showDialog } = useDashboard()
   const dialog = (

@@ -1,4 +1,3 @@
-/** The buttons that create a secret and rotate it. */
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
 import type { Session } from '../../api/dashboard/access.ts'
@@ -116,7 +115,7 @@ interface ValueDialogProps extends Children {
   readonly onSubmit: (data: string, field: (name: string) => string) => Promise<void>
 }
 
-/** A dialog that ends with a secret's value. Unlike other fields it is not trimmed: a key may end in a newline. */
+/** A dialog whose last field is a secret's value. The value is not trimmed, because a key may end in a newline. */
 function ValueDialog({ title, action, onSubmit, children }: ValueDialogProps): VNode {
   const input = useRef<HTMLTextAreaElement>(null)
   const submit = async (field: (name: string) => string): Promise<void> => {

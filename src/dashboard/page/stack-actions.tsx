@@ -6,7 +6,7 @@ import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { runningJobs } from '../../api/engine/stack-jobs.ts'
 import type { FollowJson } from '../../features/follow/model/json.ts'
-// The previews' rows of `Answers`, which no other file of the page imports.
+// Adds the response types of the preview routes to `Answers`; no other file of the page imports them.
 import type {} from '../../features/previews/model.ts'
 import type { Deployment } from '../model/deployments.ts'
 import { stackPath, type StackSummary } from '../model/stacks.ts'

@@ -13,7 +13,6 @@ import { Edit, UpdateActions } from './service-actions.tsx'
 /** Lines shown before the list is expanded. More would push the node map off the first screen. */
 const LINES_MAX = 6
 
-/** A card with one line per trouble. */
 export function TroubleLines({ lines }: { readonly lines: readonly VNode[] }): VNode | null {
   const [isExpanded, setExpanded] = useState(false)
   if (lines.length === 0) return null
@@ -34,12 +33,12 @@ interface LineProps extends Children {
   readonly isSevere: boolean
   readonly figure?: string
   readonly reason?: string
-  /** At the end of the line, such as its age. */
+  /** Shown at the end of the line, such as the trouble's age. */
   readonly note?: ComponentChildren
   readonly isOpen?: boolean | undefined
 }
 
-/** One line that opens to its children. */
+/** A summary line that expands to show its children. */
 export function TroubleLine({ title, isSevere, figure, reason, note, isOpen, children }: LineProps): VNode {
   return (
     <details class={isSevere ? 'trouble severe' : 'trouble'} open={isOpen}>
@@ -56,7 +55,7 @@ export function TroubleLine({ title, isSevere, figure, reason, note, isOpen, chi
   )
 }
 
-/** A sentence whose commands stand between backticks or quotation marks. */
+/** Renders a sentence, and formats the commands in backticks or quotation marks as code. */
 export function Prose({ text }: { readonly text: string }): VNode {
   // A capital letter would change a command, or a user's name.
   const parts = (/^(shoal|docker) /.test(text) ? text : sentence(text)).split(

@@ -52,7 +52,6 @@ export const TASK = keep(`${META} Name ServiceID Slot NodeID Status DesiredState
   Spec: TASK_SPEC,
 })
 export const NODE = keep(`${META} Spec Description Status ManagerStatus`)
-/** A secret or a config. */
 export const NAMED = keep(META, { Spec: keep('Name', { Labels }) })
 export const NETWORK = keep('Name Id Created Scope Driver EnableIPv4 EnableIPv6 Internal Attachable Ingress', {
   Labels,

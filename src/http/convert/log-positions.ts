@@ -1,7 +1,7 @@
 import { decode } from '../../api/codec/codec.ts'
 import { ContextCache, type EncodedLine } from '../../api/codec/log-batch.ts'
 
-/** Streams whose last line is remembered. */
+/** Maximum number of streams whose last line is remembered. */
 const POSITIONS_MAX = 20_000
 
 /** The last line of each stream of each task, to recognize lines that a node sends again after it has reconnected. */

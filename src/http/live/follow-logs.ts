@@ -11,7 +11,7 @@ import type { LogSender } from './log-sender.ts'
 import { TAIL_MAX } from './read-request.ts'
 import { RETRY_MS } from './shared-watch.ts'
 
-/** Longer lines are cut. */
+/** Maximum length of a log line; longer ones are truncated. */
 const LINE_BYTES_MAX = 16 * 1024
 /** A change of leader breaks the stream once or twice, which is not worth an error. */
 const QUIET_FAILURES = 2

@@ -15,7 +15,7 @@ export interface Watcher {
   change(message: string): void
 }
 
-/** One stream of rows for all pages. It runs only while there is a watcher. */
+/** One stream of rows, shared by all open dashboard pages. It runs only while there is a watcher. */
 export class SharedWatch {
   readonly #backend: LiveBackend
   readonly #clock: Clock

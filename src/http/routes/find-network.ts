@@ -14,7 +14,7 @@ export interface NetworkSources {
   readonly swarm: Pick<ControlBackend, 'get'> | undefined
 }
 
-/** A swarm network with this host's part of it, if any, or a network of this host alone. */
+/** A swarm network (`shared`) with this host's part of it (`own`), if any, or a network of this host alone. */
 export type FoundNetwork =
   | { readonly shared: SwarmNetwork; readonly own: Network | undefined }
   | { readonly shared: undefined; readonly own: Network }
@@ -66,7 +66,7 @@ function isRemoved(own: Network | undefined, { failure }: Attempt<SwarmNetwork>)
   return failure?.kind === 'not-found' && own?.Scope === 'swarm'
 }
 
-/** A whole id of an object of the swarm. */
+/** Matches the full id of a swarm object. */
 export const SWARM_ID = /^[0-9a-z]{25}$/
 
 /**

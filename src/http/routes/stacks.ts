@@ -45,16 +45,16 @@ export interface LoadedStackFile {
 
 /** Compose files as text. Created in src/daemon. */
 export interface StackFilesBackend {
-  /** @throws ShoalError `no-such-stack` (not-found) */
+  /** Exports the running stack as a Compose file. @throws ShoalError `no-such-stack` (not-found) */
   write(name: string, signal: AbortSignal): Promise<string>
-  /** @throws ShoalError `bad-stack-file` (invalid-argument) */
+  /** Converts the text of a Compose file to a deploy request. @throws ShoalError `bad-stack-file` (invalid-argument) */
   read(name: string, text: string, signal: AbortSignal): Promise<LoadedStackFile>
 }
 
 /** Has room for the data of many secrets and configs in base64, a third larger than the managers' limit. */
 const BODY_BYTES_MAX = 48 * 2 ** 20
 
-/** Shoal extension: stacks as objects. @param networks this host's own */
+/** Shoal extension: stacks as objects. @param networks this host's local networks */
 export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBackend, 'inspect'>): readonly Route[] {
   const sources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
   return [
@@ -257,11 +257,8 @@ const STACK_DEPLOY = object({
   OnFailure: 'string',
 })
 
-/** Body of POST /shoal/stacks/{name}/rollout. */
 const STACK_ROLLOUT = object({ Revision: 'integer', State: 'string' })
 
-/** Body of POST /shoal/stacks/{name}/file. */
 const STACK_FILE = object({ File: 'string', Prune: 'boolean', PlanID: 'string', OnFailure: 'string' })
 
-/** Body of POST /shoal/stacks/{name}/rollback. */
 const STACK_ROLLBACK = object({ Revision: 'integer', PlanID: 'string', AfterFailure: 'boolean' })

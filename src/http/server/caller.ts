@@ -12,7 +12,7 @@ export interface Caller {
   readonly stacks?: StackScope | undefined
   /** Ids of the stored credentials that it has signed in with. */
   readonly ids?: readonly string[] | undefined
-  /** `socket`, `tcp` or `dashboard`. */
+  /** How the request arrived: `socket`, `tcp` or `dashboard`, or a combination such as `socket+dashboard`. */
   readonly via: string
   /** The caller's name, for the audit log, stack history and quotas. Call it only while the connection is open. */
   name(): string

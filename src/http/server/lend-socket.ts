@@ -45,7 +45,7 @@ async function lend(socket: Socket, stream: Duplex & DescriptorTaker): Promise<v
   })
   if (!socket.readableEnded && !stream.destroyed) await stream.takeInput(fd)
   startReading(socket)
-  // Output that has ended meanwhile needs no more input: joinOutput() drops it.
+  // If the output has ended meanwhile, no more input is needed: joinOutput() discards the rest.
   if (!socket.destroyed && !socket.writableEnded) socket.pipe(stream)
 }
 

@@ -5,7 +5,7 @@ const NEGOTIABLE: readonly LineFormat[] = ['application/jsonl', 'application/x-n
 /** Precedes each value (RFC 7464). */
 const RECORD_SEPARATOR = '\x1e'
 
-/** The first supported format in the Accept header, else `otherwise`. */
+/** The first format of NEGOTIABLE that the Accept header names, else `otherwise`. */
 export function acceptedFormat(accept: string | undefined, otherwise: LineFormat): LineFormat {
   const named = (accept ?? '').split(',').map(range => (range.split(';')[0] ?? '').trim().toLowerCase())
   return NEGOTIABLE.find(format => named.includes(format)) ?? otherwise

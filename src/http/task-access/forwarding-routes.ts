@@ -26,7 +26,7 @@ const WEB_SOCKET = '/containers/{id}/attach/ws'
 
 /**
  * Extends routes to the containers of tasks on other nodes, by forwarding requests to the node (D-860). Containers on
- * this host, and unknown ones, are handled as before.
+ * this host, and unknown ones, go to the route's own handler.
  */
 export function forwardingRoutes(routes: readonly Route[], taskAccess: TaskAccessBackend): readonly Route[] {
   return routes.map(route =>

@@ -14,7 +14,6 @@ export interface AdoptHost extends Readonly<Record<EngineName, ApiClient>> {
   readonly disableDocker: () => Promise<void>
 }
 
-/** The environment of every step. */
 export interface AdoptDeps {
   readonly clock: Clock
   readonly signal: AbortSignal

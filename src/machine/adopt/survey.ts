@@ -43,7 +43,6 @@ export interface Survey {
   readonly records: readonly MoveRecord[]
 }
 
-/** Disk usage of one host. */
 export interface DiskState {
   /** On the file system of Shoal's data root. */
   readonly freeBytes: number

@@ -41,7 +41,7 @@ export function checkName(name: string): void {
   throw badOption(`"${name}" is no valid machine name: use up to 63 of a-z, 0-9 and "-", beginning with a letter`)
 }
 
-/** Checks the order's name, and returns its key without the comment. */
+/** Validates the order's name and SSH public key, and returns the key without its comment. */
 export function checkOrder({ name, sshPublicKey }: MachineOrder): string {
   checkName(name)
   const [, type, data] = PUBLIC_KEY.exec(sshPublicKey.trim()) ?? []

@@ -58,7 +58,7 @@ export interface MachineDriver {
   /** Resolves when the machine runs and has an address. Idempotent: the same order twice gives the same machine. */
   create(order: MachineOrder, signal: AbortSignal): Promise<ProvidedMachine>
   find(name: string, options: DriverOptions, signal: AbortSignal): Promise<ProvidedMachine | undefined>
-  /** Resolves when it is done. `remove` also deletes what was created with the machine. */
+  /** Resolves when the action has completed. `remove` also deletes the resources created with the machine. */
   act(machine: ProvidedMachine, action: MachineAction, signal: AbortSignal): Promise<void>
   listTagged(options: DriverOptions, signal: AbortSignal): Promise<readonly TaggedResource[]>
 }

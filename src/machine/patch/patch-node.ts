@@ -14,7 +14,6 @@ import { installUpdates, type SystemUpdates } from './system-updates.ts'
 
 export type RebootPolicy = 'needed' | 'always' | 'never'
 
-/** What is to be done on a machine. */
 export interface Patch extends SystemUpdates {
   readonly machine: KnownMachine
   readonly reboot: RebootPolicy

@@ -38,7 +38,7 @@ export async function sendLayers(
   const documents: Buffer[] = []
   let documentBytes = 0
   const parser = createTarParser()
-  // A failure destroys the parser, and is thrown by its reader.
+  // A failure destroys the parser, so the loop below throws the error.
   pipeline(archive, parser).catch(() => undefined)
   for await (const entry of parser) {
     const { name, type, size = 0 } = entry.header

@@ -22,7 +22,7 @@ const TIMEOUTS = [`ConnectTimeout=${CONNECT_SECONDS}`, 'ServerAliveInterval=15']
 const HOST_KEY_CHANGED = /REMOTE HOST IDENTIFICATION HAS CHANGED|has changed and you have requested strict checking/
 
 interface LoginOptions {
-  /** Accept an unknown host key: only for a machine that a driver has just created. */
+  /** Only for a machine that a driver has just created or started. */
   readonly isNew?: boolean
   /** Fail instead of asking for passwords. */
   readonly isBatch?: boolean

@@ -32,8 +32,7 @@ export function readTime(printed: string): { readonly ms: number; readonly error
 }
 
 /**
- * Returns a note on the host's clock, or an empty text if it is right.
- * @param mayChange start its time service if the clock is off
+ * Returns a note on the host's clock skew, or an empty string if the clock is right.
  * @throws ShoalError `machine-problems`
  */
 export async function checkClock(host: SshHost, mayChange: boolean, deps: MachineDeps): Promise<string> {

@@ -16,7 +16,7 @@ import type { Packages } from './packages.ts'
 
 const SETTINGS_FILE = '/etc/shoal/daemon.json'
 
-/** Reads a package of that size from standard input, and installs it. */
+/** A script that reads a package of `bytes` bytes from standard input, and installs it. */
 export function installScript(family: Family, bytes: number): string {
   return withArguments(PACKAGE_MANAGER + INSTALL, family, bytes)
 }
@@ -37,7 +37,7 @@ export async function installPackage(
   return { version, isChanged: outcome === 'installed' }
 }
 
-/** Lets `docker -H ssh://…` reach the daemon as this user, and waits until it answers. */
+/** Starts the daemon, lets the SSH user reach it with `docker -H ssh://…`, and waits until it responds. */
 export async function startDaemon(host: SshHost, deps: MachineDeps): Promise<void> {
   await host.run(withArguments(START_DAEMON, host.login.hasSudo ? host.login.user : ''))
   const what = `the daemon of ${host.hostname} ("journalctl -u shoal" there has its log)`

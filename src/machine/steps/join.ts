@@ -15,8 +15,8 @@ const MANAGERS = 3
 export type Role = 'manager' | 'worker'
 
 /**
- * The host's membership once a join of an interrupted run has ended; undefined: it is in no cluster.
- * @throws ShoalError `machine-problems` if it is locked or broken
+ * Waits for a pending join to finish, and returns the host's membership; undefined if it is in no cluster.
+ * @throws ShoalError `machine-problems` if the node is locked or in an error state
  */
 export async function settledMembership(host: SshHost, deps: MachineDeps): Promise<SwarmInfo | undefined> {
   const what = `${host.hostname} to reach its cluster ("shoal swarm leave --force" there gives it up)`

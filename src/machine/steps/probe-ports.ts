@@ -22,7 +22,7 @@ export interface Blocked {
   readonly to: Peer
   readonly from: readonly Peer[]
   readonly port: Port
-  /** They reached the host, and its own firewall dropped them. */
+  /** True if the probes reached the host and its own firewall dropped them; false if they never arrived. */
   readonly isLocal: boolean
 }
 

@@ -40,7 +40,6 @@ export class Withdrawal {
     )
   }
 
-  /** @param done the code of the error that means that there is nothing to do */
   async #call(done: ErrorCode, call: (client: RpcClient) => Promise<unknown>): Promise<void> {
     const { clock, random } = this.#parts
     const backoff = new Backoff({ ...BACKOFF, random })
@@ -59,7 +58,6 @@ export class Withdrawal {
   }
 }
 
-/** Whether another attempt may succeed. */
 export function isRetryable(error: unknown): boolean {
   return error instanceof ShoalError && (error.kind === 'unavailable' || error.kind === 'deadline-exceeded')
 }

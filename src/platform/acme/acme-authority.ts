@@ -136,7 +136,7 @@ export class AcmeAuthority implements CertificateAuthority {
     }
   }
 
-  /** Loaded with the first order: most managers never make one. */
+  /** Loads acme-client on first use: most managers never order a certificate. */
   #load(): Promise<AcmeLibrary> {
     return (this.#library ??= loadAcmeLibrary(
       async url => agentFor(url, await this.#proxies(), { ca: await this.#roots() }),
@@ -145,7 +145,10 @@ export class AcmeAuthority implements CertificateAuthority {
   }
 }
 
-/** Creates or finds the account. The library updates one that exists, which authorities refuse if nothing changes. */
+/**
+ * Creates or finds the account. acme-client also updates an existing account, and CAs refuse an update that changes
+ * nothing, so that error is ignored.
+ */
 async function openAccount(
   { Client }: AcmeLibrary,
   { directory, email, keyPem, binding }: AcmeAccount,

@@ -94,7 +94,6 @@ async function prepare(
   return challenge
 }
 
-/** The order once it has left this status. */
 async function orderAfter(deps: OrderDeps, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
   const next = await pollForResult(deps, async () => {
     const now = await deps.client.getOrder(order)

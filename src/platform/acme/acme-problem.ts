@@ -41,7 +41,7 @@ export function unreachable({ message, code = '', config }: RequestError): Certi
   return new CertificateRefusal(`cannot reach ${config?.url ?? 'the authority'}: ${cause}`, 'unreachable')
 }
 
-/** @param retryAfterMs of the response's header */
+/** @param retryAfterMs from the response's Retry-After header */
 export function refusalOf({ type, detail, status = 0 }: Problem, retryAfterMs?: number): CertificateRefusal {
   const message = typeof detail === 'string' ? detail : `HTTP status ${status}`
   if (status === 429 || (status === 503 && retryAfterMs !== undefined))

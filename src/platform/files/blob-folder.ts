@@ -39,7 +39,7 @@ export class BlobFolder {
     }
   }
 
-  /** Whether the blob is there and has its digest. A damaged one is deleted. */
+  /** Whether the blob exists and its content matches the digest. A damaged blob is deleted. */
   async verify(digest: string): Promise<boolean> {
     const hash = createSha256()
     try {
@@ -91,7 +91,7 @@ export class BlobFolder {
     return blocks * bsize
   }
 
-  /** Deletes all other blobs, and the partial files of an earlier process. */
+  /** Deletes the blobs for which `isKept` is false, and the partial files of an earlier process. */
   async keepOnly(isKept: (digest: string) => boolean): Promise<void> {
     for (const name of (await readdir(this.#root).catch(ignoreMissing)) ?? [])
       if (!this.#writing.has(name) && !isKept(`sha256:${name}`)) await rm(join(this.#root, name), { force: true })

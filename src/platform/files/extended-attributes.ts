@@ -1,8 +1,8 @@
 /** Extended attributes of files, which node:fs does not offer. Links are not followed. */
 export interface ExtendedAttributes {
-  /** Leaves out those that cannot be read. */
+  /** Leaves out attributes that cannot be read. */
   read(path: string | Buffer): Readonly<Record<string, Uint8Array>>
-  /** Skips those that this user or this file system cannot set. */
+  /** Skips attributes that this user or this file system cannot set. */
   write(path: string | Buffer, attributes: Readonly<Record<string, Uint8Array>>): void
 }
 

@@ -9,8 +9,8 @@ const INLINE_BYTES_MAX = 32 * 1024
 type Call = KoffiFunc<(...args: unknown[]) => number | bigint>
 
 /**
- * Zstandard by libzstd, which apt and rpm need themselves. Node.js has it only from 22.15 on, and the program `zstd`
- * would cost a fork for each frame.
+ * Loads Zstandard from libzstd, which hosts have because apt and rpm depend on it. Node.js has Zstandard only from
+ * 22.15 on, and the program `zstd` would cost a fork for each frame.
  */
 export function loadZstd(): Compressor {
   // A Node.js with a Zstandard of its own exports it. Without `deep`, libzstd would call those functions instead of

@@ -9,7 +9,6 @@ const POLL_MS = 1
 /** Polling ends after this time without a collection. */
 const IDLE_MS = 250
 
-/** The calls to V8. */
 export interface Heap {
   /** Memory of all buffers, also of unreachable ones that are not collected yet. */
   bufferBytes(): number
@@ -19,10 +18,10 @@ export interface Heap {
 }
 
 /**
- * Frees the buffers of large streams by collections of the young generation, which take under a millisecond. V8 starts
- * one only after 32 MiB of buffers, but counts them for a full collection, whose limit is as low as 8 MiB once the
- * process was idle. Full collections then follow each other, and take three quarters of a stream's processor time.
- * The first of them starts the polling, so a process without such streams has no timer.
+ * Frees the buffers of large streams by collecting the young generation, which takes under a millisecond. V8 does so
+ * only after 32 MiB of buffers, but counts buffers towards the limit for a full collection, which is as low as 8 MiB
+ * once the process was idle. Full collections would then run back to back, and take three quarters of a stream's CPU
+ * time. Polling starts at a full collection, so a process without such streams has no timer.
  */
 export class BufferCollector implements Disposable {
   readonly #heap: Heap

@@ -16,7 +16,6 @@ const GROWTH_BYTES_MIN = 2 * 2 ** 20
  */
 const HEAP_BYTES_MAX = 64 * 2 ** 20
 
-/** The calls to Node and V8. */
 export interface ProcessMemory {
   residentBytes(): number
   heapBytes(): number
@@ -71,7 +70,6 @@ export function smallHeapCollector(): () => void {
   }
 }
 
-/** The memory of this process. */
 export function ownMemory(): ProcessMemory {
   let collect: (() => void) | undefined
   let last = performance.eventLoopUtilization()

@@ -17,7 +17,7 @@ export function memoryPressure(): (() => void) | undefined {
       'void *',
       'int',
     ])
-    // From another thread V8 only schedules the work. On this one it would begin it, on koffi's stack.
+    // Call from another thread, so that V8 only schedules the collection. On this thread it would run on koffi's stack.
     return () => void notify.async(isolate, MODERATE, () => {})
   } catch {
     return undefined

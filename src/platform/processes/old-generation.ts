@@ -20,7 +20,7 @@ export function limitHeapGrowth(
   setFlag = setFlagsFromString,
   buffersFlag = BUFFERS_FLAG,
 ): void {
-  // Zero leaves it to V8.
+  // Zero means V8's default growth.
   let inForce = 0
   const collected = (): void => {
     const bytes = heapBytes()

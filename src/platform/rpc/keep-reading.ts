@@ -26,7 +26,7 @@ export function keepReading(socket: Socket): void {
     const isStuck = handle.writeQueueSize > 0
     if (isStuck && handle.bytesRead - readBefore < READ_AHEAD_MAX) handle.readStart()
     else if (isStuck) handle.readStop()
-    // Falls back slowly: a busy connection has short pauses too.
+    // Lengthen the interval gradually, because a busy connection has short pauses too.
     intervalMs = isStuck || sent >= BUSY_BYTES ? BUSY_MS : Math.min(2 * intervalMs, QUIET_MS)
     // Quiet connections are checked at the same moment, so that a thousand of them wake the process once.
     const delayMs = intervalMs < QUIET_MS ? intervalMs : untilAligned(performance.now(), QUIET_MS)

@@ -36,7 +36,9 @@ export class ReadPace {
     }, PAUSE_MS)
   }
 
-  /** Node's HTTP/2 reads from the handle itself, so the socket's pause() has no effect. Other streams have none. */
+  /**
+   * Node's HTTP/2 reads directly from the handle, so the socket's pause() has no effect. Only sockets have a handle.
+   */
   get #handle(): SocketHandle | undefined {
     return this.#socket.destroyed ? undefined : handleOf(this.#socket)
   }

@@ -10,8 +10,8 @@ interface PeerActivity {
 
 /**
  * Closes connections on which nothing arrives. Clients send keepalives and servers answer them, so both ends of a
- * working connection hear something. It counts checks instead of time: a pause of this process is not the peer's
- * silence.
+ * working connection receive data. Silence is measured in checks instead of time, so that a pause of this process does
+ * not count against the peer.
  */
 export class SilentPeers implements Disposable {
   readonly #peers = new Map<Socket, PeerActivity>()

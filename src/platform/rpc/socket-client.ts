@@ -191,8 +191,8 @@ function endOfMessage(bytes: Buffer, at: number): number {
 }
 
 /**
- * What arrives in one turn of the event loop. The stream's own iterator runs promises for each frame, and most messages
- * have a frame of their own.
+ * Yields all data that arrives in one turn of the event loop as one buffer. The stream's own iterator costs promises
+ * for each HTTP/2 frame, and most messages have a frame of their own.
  */
 async function* arrivals(call: ClientHttp2Stream): AsyncIterable<Buffer> {
   const arrived = {

@@ -16,8 +16,8 @@ interface Peer {
 }
 
 /**
- * Connections authenticated by a certificate. Once its root is no longer trusted, calls in flight may finish, but new
- * ones are refused; message channels, which never end, are closed (D-852).
+ * Connections authenticated by a certificate. Once a connection's root CA is no longer trusted, its calls in flight may
+ * finish, but new ones are refused; message channels, which never end, are closed (D-852).
  */
 export class TrustedPeers implements Disposable {
   readonly #credentials: CredentialsSource
@@ -80,8 +80,8 @@ export class TrustedPeers implements Disposable {
 }
 
 /**
- * The peer's certificate chain. Avoids getPeerX509Certificate(), which leaks the issuer certificates that the peer
- * sent.
+ * The peer's certificate chain. Avoids getPeerX509Certificate(), which leaks the memory of the issuer certificates that
+ * the peer sent.
  */
 function chainOf(socket: tls.TLSSocket): readonly Buffer[] {
   const chain = new Set<Buffer>()

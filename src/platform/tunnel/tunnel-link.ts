@@ -69,7 +69,7 @@ export function splice(socket: Socket, stream: Http2Stream): void {
   let hasEnded = false
   const onStreamClose = (): void => {
     if (!hasEnded) reset(socket)
-    // The peer takes no more.
+    // The peer accepts no more data.
     else if (!socket.readableEnded) socket.destroySoon()
   }
   const onSocketClose = (): void => {

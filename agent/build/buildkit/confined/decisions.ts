@@ -169,7 +169,7 @@ export const EXPORTERS: Decisions<Readonly<Record<string, string>>> = {
   tar: REFUSED,
 }
 
-/** Whether a field of a message has its default. */
+/** Whether a protobuf field has its zero value, and so counts as unset. */
 function isEmpty(value: unknown): boolean {
   return typeof value === 'object' && value !== null ? Object.keys(value).length === 0 : !value
 }

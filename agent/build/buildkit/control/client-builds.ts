@@ -81,7 +81,7 @@ export class ClientBuilds {
     return build
   }
 
-  /** For Control.Solve, which must call end(). @throws `bad-parameter` when a build has had this id */
+  /** Starts a build for Control.Solve, which must call end(). @throws `bad-parameter` if the id was already used */
   start(ref: string): ClientBuild {
     const build = this.get(ref)
     const limit = this.#unstarted.get(ref)

@@ -52,7 +52,7 @@ const OPERATION_CAPABILITIES = enabled([
   'source.http',
   'source.policy',
   'source.policy.session',
-  // Only to unpack a source.
+  // File operations are supported only for unpacking a source.
   'file.base',
   'exec.meta.base',
   'exec.meta.linux.resources',

@@ -20,7 +20,7 @@ export function checkOptions(given: Readonly<Record<string, string>>, table: Opt
     const rule = rowOf(name, table)
     if (value === '' && rule !== undefined) continue
     if (rule === undefined || rule === 'refused') {
-      // Without the value, which may be a password.
+      // The message omits the value, which may be a password.
       if (!OFF.test(value)) throw notSupported(`the option ${name} of ${owner}`)
     } else if (typeof rule !== 'string') {
       if (!rule.includes(value)) throw notSupported(`${name}=${value} of ${owner}`)

@@ -83,7 +83,6 @@ export class ProgressQueue {
     return status
   }
 
-  /** Step counts for the build history. */
   counts(): { readonly totalSteps: number; readonly completedSteps: number; readonly cachedSteps: number } {
     const steps = [...this.#vertexes.values()]
     return {

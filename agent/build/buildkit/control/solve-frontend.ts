@@ -33,7 +33,6 @@ export interface SolveDeps {
   readonly findPushedImage?: FindPushedImage | undefined
   readonly confined?: Confined | undefined
 }
-/** The dependencies of one call, including the build that it belongs to. */
 type CallDeps = SolveDeps & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
 
 /** Builds a Dockerfile, answers a subrequest about it, or opens a source whose files the client wants to read. */

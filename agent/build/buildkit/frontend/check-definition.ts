@@ -19,7 +19,6 @@ export interface HostImages {
   readonly architecture: string
 }
 
-/** A build's Dockerfile and ignore patterns. */
 export interface LoadedDockerfile {
   readonly text: string
   /** Patterns of the .dockerignore. */
@@ -30,8 +29,8 @@ export interface LoadedDockerfile {
 
 /**
  * Lints the stages that the build needs, and reports the findings as warnings, which clients print after the build.
- * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported`
- * for other languages
+ * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported` if
+ * `# syntax=` names another frontend
  */
 export function checkDefinition(definition: LoadedDockerfile, request: BuildRequest, images: HostImages): void {
   const { text, step } = definition

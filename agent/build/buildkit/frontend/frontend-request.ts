@@ -29,7 +29,7 @@ export function frontendRequest(
     dockerfile: options['filename'] ?? '',
     tags: [],
     quiet: false,
-    // "" for all stages, or names of some.
+    // The option is "" to disable the cache for all stages, or else a list of stage names.
     noCache: options['no-cache'] === '',
     noCacheStages: (options['no-cache'] ?? '').split(',').filter(name => name !== ''),
     cacheFrom: [],

@@ -28,7 +28,7 @@ import { openClientFolder, type FolderDeps } from './open-folder.ts'
 
 /** gRPC's status "unknown", which BuildKit gives failed steps. */
 const GRPC_UNKNOWN = 2
-/** The type by which clients find the lines to print. */
+/** Type URL of the error detail from which clients print the failing Dockerfile lines. */
 const SOURCE_TYPE = 'github.com/moby/buildkit/errdefs.Source+json'
 
 export interface FrontendDeps extends HostImages, Pick<FolderDeps, 'client' | 'ownerOf' | 'folderKeyOf'> {

@@ -24,9 +24,7 @@ export function builtImageId({ identifier }: LlbSource): string | undefined {
   return identifier.startsWith(BUILT_IMAGE_SCHEME) ? identifier.slice(BUILT_IMAGE_SCHEME.length) : undefined
 }
 
-/** Where files come from. */
 export interface Source extends LlbSource {
-  /** The source is an archive that must be unpacked. */
   readonly isUnpacked: boolean
 }
 

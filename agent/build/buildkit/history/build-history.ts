@@ -21,7 +21,7 @@ const STARTED = 0
 const COMPLETE = 1
 const DELETED = 2
 
-/** The last builds, with their output: two files each, the record and what `docker buildx history logs` shows. */
+/** The most recent builds. Each has two files: its record, and the log that `docker buildx history logs` shows. */
 export class BuildHistory {
   readonly #root: string
   readonly #running = new Map<string, () => BuildRecord>()

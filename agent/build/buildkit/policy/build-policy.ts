@@ -123,7 +123,6 @@ function once<T>(known: Map<string, Promise<T>>, key: string, work: () => Promis
   return result
 }
 
-/** What a policy may want to know of an image. */
 interface ResolvedImage {
   readonly isLocal: boolean
   /** The digest of the manifest or index; undefined for an image that was never in a registry. */

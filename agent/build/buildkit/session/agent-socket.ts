@@ -8,7 +8,7 @@ import type { BuildClient } from './client-session.ts'
 
 /** Tells the client which of its agents is meant. */
 const AGENT_HEADER = 'buildkit.ssh.id'
-/** An agent answers one key at a time, and a step needs few. */
+/** Limit of concurrent connections to the socket. A step needs few. */
 const CONNECTIONS_MAX = 64
 
 /**

@@ -48,7 +48,7 @@ export class ClientSessions {
   add(id: string, client: BuildClient & Disposable, folderKey: string): void {
     this.#folderKeys.set(client, folderKey)
     this.#open.set(id, client)
-    // Ends with the connection.
+    // The health check rejects when the connection closes, which is expected.
     watchClient(client, this.#clock).catch(() => undefined)
     client.onClose(() => {
       if (this.#open.get(id) === client) this.#open.delete(id)
@@ -60,7 +60,7 @@ export class ClientSessions {
     return this.#folderKeys.get(client) ?? ''
   }
 
-  /** @throws `no-build-session` (failed-precondition) when the client does not open it */
+  /** Waits for a session. @throws `no-build-session` (failed-precondition) if the client does not open it in time */
   async find(id: string, signal: AbortSignal): Promise<BuildClient> {
     const known = this.#open.get(id)
     if (known !== undefined) return known

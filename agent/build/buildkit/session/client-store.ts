@@ -53,7 +53,6 @@ export class ClientStore {
     try {
       for await (const _answer of this.#client.stream(CONTENT_RPC.write, requests(), this.#options)) continue
     } catch (error) {
-      // "already exists" means that the client has the blob.
       if (!(error instanceof ShoalError) || !error.message.includes('already exists')) throw error
     }
   }

@@ -11,7 +11,6 @@ import { make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { BuildClient } from './client-session.ts'
 
-/** Types of packets. */
 export const PACKET = { stat: 0, request: 1, data: 2, end: 3, error: 4 } as const
 /** The first byte of a stat packet. Its type field is zero, so protobuf omits it. */
 const STAT_TAG = 0x12

@@ -10,7 +10,7 @@ import {
 } from '../../buildkit/control/option-table.ts'
 import { COMPRESSION_OPTIONS, readCompression, type Compression } from '../layer-blobs.ts'
 
-/** One table for all types and both directions, since people pass the same text to both flags. */
+/** One table for all cache types, for both --cache-from and --cache-to, since users pass the same text to both. */
 const OPTIONS: OptionTable = {
   ...COMPRESSION_OPTIONS,
   ref: 'text',
@@ -21,7 +21,7 @@ const OPTIONS: OptionTable = {
   'ignore-error': 'switch',
   'oci-mediatypes': 'switch',
   'registry.insecure': 'switch',
-  // A cache always has the manifest of an image, which every registry takes.
+  // Ignored: a cache is always written as an image manifest, which every registry accepts.
   'image-manifest': 'switch',
   // The client handles these itself.
   tag: 'text',

@@ -1,7 +1,7 @@
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import type { HostFacts } from './host-facts.ts'
 
-/** The requested limits. Older clients send KernelMemory, which current kernels count towards the memory limit. */
+/** Older clients send KernelMemory, which current kernels count towards the memory limit. */
 export type Asked = Partial<HostConfig> & { readonly KernelMemory?: number }
 
 /** A limit that the kernel does not support. The container starts without it, and the client gets a warning. */

@@ -43,7 +43,7 @@ export function cgroupWrites(
   return [...writes, ...deviceWrites(before, after, version)]
 }
 
-/** cgroup v1 refuses a memory limit above that of memory plus swap, so a growing sum is written first. */
+/** cgroup v1 refuses a memory limit above the memory+swap limit, so the latter is written first when it grows. */
 function memoryWrites(before: HostConfig, after: HostConfig, version: 1 | 2): readonly CgroupWrite[] {
   const limit = after.Memory ?? 0
   const sum = after.MemorySwap ?? 0

@@ -6,7 +6,6 @@ import type { LoggedContainer } from '../../log/log-tag.ts'
 import { readOptionFile } from '../../log/log-tls.ts'
 import type { ContainerRecord } from '../record/container-record.ts'
 
-/** Path of the log file in a container's folder. */
 export function logPath({ id, hostConfig }: ContainerRecord, folder: string): string {
   const isJsonFile = (hostConfig.LogConfig?.Type ?? 'json-file') === 'json-file'
   return join(folder, isJsonFile ? `${id}-json.log` : 'container.log')
@@ -30,7 +29,7 @@ export function readSecret({ hostConfig }: ContainerRecord, target: string): str
   return readOptionFile(source, 'otlp-headers-secret').toString()
 }
 
-/** Undefined for an invalid plan, which the start has already reported. */
+/** The container's log plan; undefined if its log options are invalid, which its start has already reported. */
 export function validPlan(record: ContainerRecord): LogPlan | undefined {
   try {
     return planLog(...planned(record))

@@ -18,7 +18,6 @@ import { movedTo, PURGED_FILE, type TaskLog } from './task-log.ts'
 const WAITING = '.removed'
 const TRIM_MS = 600_000
 
-/** The settings and compressor that the daemon provides for kept logs. */
 export interface KeptLogSupport {
   /** Read at each use. */
   readonly settings: () => KeptLogSettings

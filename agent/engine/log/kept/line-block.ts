@@ -25,7 +25,6 @@ export interface LineBlock extends BlockHead {
   readonly text: Buffer
 }
 
-/** Collects lines into blocks. */
 export class BlockBuilder {
   #blocks: LineBlock[] = []
   #text = NOTHING

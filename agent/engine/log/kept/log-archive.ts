@@ -126,7 +126,7 @@ export class LogArchive {
     })
   }
 
-  /** Always takes from the service that has the most, so each keeps at least an equal share. */
+  /** Deletes from the largest service first, so that each service can keep at least an equal share. */
   async #trim({ bytesMax, filesMax }: KeptLimits): Promise<void> {
     for (let { bytes, files } = this.usage; bytes > bytesMax || files > filesMax; { bytes, files } = this.usage) {
       const largest = this.#largest(bytes > bytesMax ? folder => folder.bytes : folder => folder.segments.length)

@@ -26,7 +26,6 @@ export class LogPacker {
   readonly #deps: LogPackerDeps
   readonly #log: TaskLog
   readonly #signal: AbortSignal
-  /** The time of the last stored line. */
   #stored: LineTime = EARLIEST
 
   constructor(deps: LogPackerDeps, log: TaskLog, signal: AbortSignal) {

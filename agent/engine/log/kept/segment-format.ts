@@ -12,7 +12,10 @@ const SKIPPABLE_HEAD = 8
 const FORMAT = 1
 /** The header fits in one sector, which a disk writes atomically. */
 export const HEADER_BYTES = SKIPPABLE_HEAD + 256
-/** A skippable frame's head; a CRC-32 of the rest of the block; the lengths of the text's frame and of the JSON. */
+/**
+ * The bytes before a block's JSON: the skippable frame's header, a CRC-32 of the rest of the block, and the lengths of
+ * the text's frame and of the JSON.
+ */
 export const BLOCK_PREFIX = 20
 const CHECKED_FROM = 12
 
@@ -67,7 +70,8 @@ export function encodeBlock({ task, first, last, lines, textBytes, marks, frame 
 }
 
 /**
- * The length of a whole block, and of the prefix that decodeBlockMetadata() needs. Undefined if no block begins here.
+ * Returns a block's length (`whole`), and how many of its first bytes decodeBlockMetadata() needs (`facts`). Undefined
+ * if no block begins here.
  */
 export function measureBlock(prefix: Buffer): { readonly whole: number; readonly facts: number } | undefined {
   if (prefix.length < BLOCK_PREFIX || prefix.readUInt32LE(0) !== SKIPPABLE) return undefined

@@ -13,7 +13,9 @@ export const ACME_PROFILE = 'shoal.http.acme-profile'
 /** External account binding: the key's id, and the name of the secret with the key. */
 export const ACME_EAB_KID = 'shoal.http.acme-eab-kid'
 export const ACME_EAB_SECRET = 'shoal.http.acme-eab-secret'
-/** A provider of lego, the name of the secret with its credentials, and the name servers that lego asks. */
+/**
+ * For DNS-01: a provider of the ACME client lego, the secret with its credentials, and the resolvers that lego uses.
+ */
 export const ACME_DNS_PROVIDER = 'shoal.http.acme-dns-provider'
 export const ACME_DNS_SECRET = 'shoal.http.acme-dns-secret'
 export const ACME_DNS_RESOLVERS = 'shoal.http.acme-dns-resolvers'
@@ -32,7 +34,7 @@ const NEEDS = [
   [ACME_DNS_RESOLVERS, ACME_DNS_PROVIDER],
 ] as const
 
-/** Texts are empty where nothing is set. */
+/** Unset settings are empty, except `challenge`. */
 export interface AcmeSettings {
   readonly directory: string
   readonly email: string

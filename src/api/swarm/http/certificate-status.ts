@@ -12,8 +12,8 @@ const SPREAD = 1 / 20
 const WINDOW_MARGIN = 1 / 10
 const AGE_MIN_MS = 2 * 3_600_000
 /**
- * Fraction of its lifetime for which a wildcard covers its names. If it has not been renewed by then, they order their
- * own certificates before it expires.
+ * Fraction of its lifetime for which a wildcard certificate covers the hosts under it. If it has not been renewed by
+ * then, those hosts get certificates of their own before it expires.
  */
 const COVERS_UNTIL = 0.85
 
@@ -84,7 +84,7 @@ export function isExpiringSoon({ notBeforeMs, notAfterMs }: Validity, nowMs: num
   return notAfterMs - nowMs <= Math.min(OWN_WARNING_MS, (notAfterMs - notBeforeMs) / 3)
 }
 
-/** Such as "expired at …"; undefined for a valid one. */
+/** Why a certificate is not valid now, such as "expired at …"; undefined if it is valid. */
 export function validityFault(validity: Validity, nowMs: number): string | undefined {
   if (isNotYetValid(validity, nowMs)) return `is not valid before ${new Date(validity.notBeforeMs).toISOString()}`
   return validity.notAfterMs <= nowMs ? `expired at ${new Date(validity.notAfterMs).toISOString()}` : undefined

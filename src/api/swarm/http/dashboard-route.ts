@@ -27,7 +27,9 @@ export function readDashboard(labels: Labels = {}): HttpDashboard | undefined {
   return { host, secret: labels[DASHBOARD_SECRET]?.trim() ?? '' }
 }
 
-/** The setting, also while the HTTP ingress is off. A manager of 0.1.0 stores such labels unchecked. */
+/**
+ * The configured dashboard, even while the HTTP ingress is off. Ignores invalid labels, which 0.1.0 stores unchecked.
+ */
 export function dashboardOf(cluster: Pick<Cluster, 'spec'> | undefined): HttpDashboard | undefined {
   const dashboard = orReason(() => readDashboard(cluster?.spec?.annotations?.labels))
   return typeof dashboard === 'string' ? undefined : dashboard

@@ -1,4 +1,3 @@
-/** Name and hashed password. */
 export interface HtpasswdUser {
   readonly name: string
   readonly hash: string
@@ -13,7 +12,7 @@ export function htpasswdLines(text: string): readonly string[] {
   return text.split(/\r\n?|\n/)
 }
 
-/** Whether a line is blank or a comment. Leading whitespace and a byte order mark are ignored. */
+/** Leading whitespace and a byte order mark are ignored. */
 export function isComment(line: string): boolean {
   return /^\s*(?:#|$)/.test(line)
 }

@@ -22,7 +22,9 @@ export interface HttpRoute {
   readonly redirect: boolean
   /** Never serve plain HTTP, not even before there is a certificate or behind a load balancer that terminates TLS. */
   readonly isHttpsOnly?: boolean
-  /** What plain HTTP gets, if that differs from HTTPS; with `redirect`, the steps that redirect it. */
+  /**
+   * The target for plain HTTP requests, if it differs from that of HTTPS. With `redirect`, it has the redirect's steps.
+   */
   readonly plain?: HttpTarget
   readonly middlewares: HttpMiddlewares
   readonly transport?: HttpTransport

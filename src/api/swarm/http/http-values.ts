@@ -5,7 +5,6 @@ import { invalidSpec } from '../validate-annotations.ts'
 import type { StickyCookie } from './http-route.ts'
 import { BCRYPT_COST_MAX, htpasswdLines, isCheckable, isComment } from './htpasswd.ts'
 
-/** A label with its value. */
 export interface Label {
   readonly name: string
   readonly value: string
@@ -80,7 +79,7 @@ export function isAddress(text: string): boolean {
   return text.length <= ADDRESS_LENGTH_MAX && parseIp(text) !== undefined
 }
 
-/** A path as browsers send it. */
+/** Validates a percent-encoded URL path. */
 export function readPath(label: Label, text: string): string {
   if (text.length > TEXT_LENGTH_MAX || !PATH.test(text))
     throw badValue(label, 'a path such as /api, with spaces and the like as %20', text)
@@ -184,7 +183,7 @@ export function stickyCookie(options: StickyOptions, path: string): StickyCookie
   return { ...options, name: options.name ?? `shoal${suffix}` }
 }
 
-/** @throws ShoalError `invalid-spec` for a host that has no automatic certificate */
+/** @throws ShoalError `invalid-spec` for an IP address, which cannot get an automatic certificate */
 export function checkCertifiable(label: Label, host: string, report: { newer(label: Label): void }): void {
   if (host.startsWith('*.')) report.newer(label)
   if (isAddress(host))

@@ -46,7 +46,7 @@ export function isIngressNode(cluster: Cluster | undefined, node: Node | undefin
 
 /** The settings that the proxies of nodes need. */
 export function proxySettings(cluster: Cluster | undefined): HttpIngress {
-  // A manager of 0.1.0 stores such labels unchecked.
+  // Ignore invalid limits: a manager of 0.1.0 stores these labels unchecked.
   const limits = orReason(() => readLimits(cluster?.spec?.annotations?.labels ?? {}))
   const dashboard = dashboardOf(cluster)
   return {

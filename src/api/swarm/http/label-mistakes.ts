@@ -36,7 +36,7 @@ const REPLACED: LabelMistake = {
   remedy: `remove ${PREFIX}host and ${PREFIX}port to keep Traefik's routers, or else the labels traefik.*`,
 }
 
-/** Labels of the containers that the service does not have too. */
+/** Ingress labels that are set on the containers, but not on the service. */
 function misplaced({ annotations, task }: ServiceSpec): Labels {
   return Object.fromEntries(
     Object.entries(task?.container?.labels ?? {}).filter(

@@ -50,7 +50,7 @@ function additionsOf(labels: Labels, report: LabelReport): OwnLabelSet {
   return set
 }
 
-/** With `off`, plain HTTP gets what HTTPS would have got, with all its middlewares. */
+/** With `off`, the HTTPS router's target is served over plain HTTP, with all its middlewares. */
 function withTls(route: HttpRoute, tls: HttpTls): HttpRoute {
   if (route.tls === 'off') return route
   if (tls !== 'off') return { ...route, tls }

@@ -11,7 +11,7 @@ const MAX_AGE_HOURS_MAX = 24
 const WILDCARDS_MAX = 20
 const ORIGIN = /^[a-z][a-z0-9+.-]*:\/\/(?:(?:\*\.)?[\w.-]{1,253}|\[[0-9a-f:]+\])(?::\d{1,5})?$/
 
-/** `cors` and the labels that refine it. */
+/** Reads `shoal.http.cors` and the labels that refine it. */
 export function readOwnCors(set: OwnLabelSet): Cors | undefined {
   const label = set.parentOf('cors', [
     'cors-methods',
@@ -51,7 +51,7 @@ function readOrigins(label: Label): readonly string[] {
   return origins
 }
 
-/** Browsers take `*` literally in requests with credentials. */
+/** `*` becomes `asked`, because browsers take `*` literally in requests with credentials. */
 function readAllowed(spelling?: 'upper'): (label: Label) => Cors['methods'] {
   return label => {
     const names = readHeaderNames(label)

@@ -111,7 +111,7 @@ function readHosts(set: OwnLabelSet): Hosts {
   return { label, names: [...names] }
 }
 
-/** Each host with and without `www.`. `leaves` marks the variant that only redirects to the other. */
+/** Each host with and without `www.`. One of the two variants only redirects to the other. */
 function withWww(
   { label, names }: Hosts,
   www: 'add' | 'drop' | undefined,

@@ -141,7 +141,7 @@ function readBodySize(label: Label, report: LabelReport): number {
 }
 
 export function readMaintenance(set: OwnLabelSet): Maintenance | undefined {
-  // The addresses may stay while the page is off.
+  // `maintenance-allow` may stay set while maintenance is off.
   const except = set.read('maintenance-allow', readAddresses) ?? []
   const text = set.read('maintenance', readPage)
   return text === undefined ? undefined : { text, except }

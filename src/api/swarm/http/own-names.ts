@@ -50,7 +50,10 @@ export class OwnLabelSet {
     return label === undefined ? undefined : reader(label)
   }
 
-  /** The label `name`. @throws ShoalError `invalid-spec` when the set has only labels that refine it */
+  /**
+   * Returns the label `name`, if set.
+   * @throws ShoalError `invalid-spec` if it is absent, but a label in `refining` is set
+   */
   parentOf(name: Name, refining: readonly Name[]): Label | undefined {
     const parent = this.label(name)
     const orphan = refining.map(each => this.label(each)).find(label => label?.name.startsWith(this.prefix) === true)

@@ -2,7 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import type { HttpMiddlewares, StickyCookie } from './http-route.ts'
 import type { Cors, ForwardAuth, HeaderValues, HttpStep, Maintenance, PathRedirect, Rate, Users } from './http-step.ts'
 
-/** What the labels `shoal.http.*` ask for. They have no order of their own. */
+/**
+ * The middleware settings of the `shoal.http.*` labels. Labels are unordered, so ORDER decides the order of the steps.
+ */
 export interface OwnSettings {
   readonly www?: 'add' | 'drop'
   readonly responseHeaders?: HeaderValues

@@ -22,7 +22,7 @@ export const TRANSPORT_NAMES = ['timeout', 'websocket-timeout', 'retry', 'server
 type Read = <T>(name: (typeof TRANSPORT_NAMES)[number], reader: (label: Label) => T) => T | undefined
 
 /**
- * The labels for the connection to a task, as a part of a route.
+ * Reads the labels that configure the proxy's connection to a task.
  * @param protocolLabel what sets the protocol, for messages
  */
 export function readOwnTransport(

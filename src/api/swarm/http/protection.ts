@@ -206,7 +206,9 @@ function successorTest(
     route.port === port && (earlier.id === later.id || takesOver(later, earlier) || replaces(earlier.id, later.id))
 }
 
-/** Services that share a route protect it together. One kind of login may replace the other. */
+/**
+ * Names the access controls of a route, from all services that share it. `auth` and `forwardAuth` count as the same.
+ */
 function guardsOf(claims: readonly Pick<Claim, 'route'>[]): readonly string[] {
   return claims
     .flatMap(({ route }) => route.middlewares.steps ?? [])

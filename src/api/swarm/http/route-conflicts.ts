@@ -8,7 +8,6 @@ import { normalPath, type HttpRoute } from './http-route.ts'
  */
 export const TAKES_ROUTES_FROM = 'shoal.takes-routes-from'
 
-/** A service with its routes. */
 export interface RoutedService {
   readonly name: string
   readonly routes: readonly HttpRoute[]

@@ -47,7 +47,7 @@ export function addedHeaderBytes(steps: readonly HttpStep[]): number {
   return Math.max(...sizes)
 }
 
-/** False for a route that the ingress answers by itself. */
+/** False if the route has a redirect or maintenance step, so that the ingress may respond by itself. */
 export function reachesTasks({ middlewares: { steps = [] } }: HttpRoute): boolean {
   return !steps.some(({ kind }) =>
     ['www', 'maintenance', 'redirectScheme', 'redirectRegex', 'redirectPaths'].includes(kind),

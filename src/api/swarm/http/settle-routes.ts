@@ -26,7 +26,7 @@ export interface Claim {
 
 /** The outcome of conflicts over routes and certificates. The strings are messages that name the other service. */
 export interface Settlement {
-  /** The oldest first. */
+  /** The claims that the ingress serves, oldest first. */
   readonly served: readonly Claim[]
   /** Routes that another service had first. */
   readonly lost: ReadonlyMap<HttpRoute, string>

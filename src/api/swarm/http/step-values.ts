@@ -64,7 +64,6 @@ export function readMediaTypes(label: Label): readonly string[] {
   return types
 }
 
-/** Reads the URL of a forward authentication service. */
 export function readForwardAuthUrl(label: Label, report: LabelReport): string {
   const address = readUrl(label)
   const { port, username, password } = new URL(address)

@@ -78,7 +78,7 @@ export function writtenName(image: string): string {
   return image.replace(/@.*/, '').replace(/:[^:/]*$/, '')
 }
 
-/** Commas may stand between comparisons, as for Flux. */
+/** Validates and normalizes a version range. Commas may separate comparisons, as in Flux. */
 function rangeOf(text: string, labels: Labels): string {
   if (text.length > RANGE_LENGTH_MAX) throw badLabel(labels, IMAGE_POLICY_LABEL, EXPECTED)
   const choices = text.split('||').map(choice =>

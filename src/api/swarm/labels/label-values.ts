@@ -9,7 +9,7 @@ export type Labels = Readonly<Record<string, string>>
 const TRUE = /^(?:1|t|T|TRUE|true|True)$/
 const FALSE = /^(?:0|f|F|FALSE|false|False)$/
 
-/** @throws ShoalError `invalid-spec` unless it is true or false */
+/** @throws ShoalError `invalid-spec` unless the value is true or false */
 export function flagLabel(labels: Labels, name: string, absent: boolean): boolean {
   const text = labels[name]?.trim()
   if (text === undefined) return absent
@@ -18,7 +18,7 @@ export function flagLabel(labels: Labels, name: string, absent: boolean): boolea
   throw badLabel(labels, name, 'true or false')
 }
 
-/** @throws ShoalError `invalid-spec` unless it is a whole number, `least` or more */
+/** @throws ShoalError `invalid-spec` unless the value is a whole number, `least` or more */
 export function countLabel(labels: Labels, name: string, least: number): number | undefined {
   const text = labels[name]?.trim()
   if (text === undefined) return undefined
@@ -27,7 +27,7 @@ export function countLabel(labels: Labels, name: string, least: number): number 
   return count
 }
 
-/** @throws ShoalError `invalid-spec` unless it is a duration as in Go, 0 or more */
+/** @throws ShoalError `invalid-spec` unless the value is a Go duration, 0 or more */
 export function durationLabelMs(labels: Labels, name: string): number | undefined {
   const text = labels[name]?.trim()
   if (text === undefined) return undefined

@@ -32,7 +32,7 @@ export function previewStack(of: string, name: string): string {
   return `${of}-${previewSlug(name)}`
 }
 
-/** A text that is too long ends with a digest, so that texts with the same beginning stay apart. */
+/** Truncates a long text and appends its digest, so that texts with the same beginning stay distinct. */
 export function shortened(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text
   return `${text.slice(0, lengthMax - DIGEST_LENGTH - 1).replace(/-+$/, '')}-${digestOf(text)}`
@@ -50,7 +50,7 @@ export function withPreviewMark(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name}${MARK}${id}`
 }
 
-/** The id in the name of a volume or an image, also of data that was set aside from such a volume. */
+/** The preview id in the name of a volume or an image, or of data that was set aside from such a volume. */
 export function previewMarkOf(name: string): string | undefined {
   return MARKED.exec(name)?.[1]
 }

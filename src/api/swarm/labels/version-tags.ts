@@ -6,13 +6,12 @@ const UNSTABLE = /\b(dev|edge|nightly|snapshot|canary|unstable)/i
 const COUNTER = /(?<=-(?:r|ls)?)\d{1,15}$/
 const STAGES = ['alpha', 'beta', 'pre', 'preview', 'rc']
 
-/** A tag as a version. */
 export interface TagVersion {
-  /** The same for tags that can follow each other: prefix, count of numbers, and suffix without a prerelease. */
+  /** Equal for tags that one can upgrade between: prefix, count of numbers, and suffix without a prerelease. */
   readonly form: string
   /** The first three numbers. */
   readonly release: string
-  /** The numbers with dots between them. */
+  /** All parts of the dotted version: [1, 4, 2] for "v1.4.2-alpine". */
   readonly numbers: readonly number[]
   readonly isPrerelease: boolean
   /** Orders tags with the same numbers: the stage of a prerelease, its number, and counters of builds. */
@@ -37,7 +36,7 @@ export function versionOfTag(tag: string): TagVersion | undefined {
   }
 }
 
-/** The tags of the same form that are not older than `own`, newest first. */
+/** The tags of the same form that are not older than `currentTag`, newest first. */
 export function tagsFrom(own: string, tags: readonly string[], isInRange: (release: string) => boolean): string[] {
   const start = versionOfTag(own)
   if (start === undefined) return []
@@ -46,7 +45,7 @@ export function tagsFrom(own: string, tags: readonly string[], isInRange: (relea
 }
 
 /**
- * The highest release in the range that is above `own` and has another form, so that it is never deployed.
+ * The highest release in the range that is above `currentTag`, but is never deployed because it has another form.
  * @returns also whether the forms differ only in numbers, such as a commit's id or the version of a base image
  */
 export function higherOfOtherForm(
@@ -57,7 +56,7 @@ export function higherOfOtherForm(
   const start = versionOfTag(own)
   if (start === undefined) return undefined
   const shapeOf = ({ form }: TagVersion): string => form.replace(/(?<= .*)([\da-f]{7,}|[\d.#]+)/g, '#')
-  // The tag 1.4 moves with 1.4.7, which therefore is not above it.
+  // 1.4.7 does not count as higher than 1.4, a floating tag that already includes it.
   const higher = candidates(start, tags, isInRange).filter(
     each => each.form !== start.form && !each.isPrerelease && difference(start.numbers, each.numbers) < 0,
   )
@@ -72,7 +71,7 @@ export function isNewerTag(tag: string, other: string): boolean {
   return version !== undefined && otherVersion !== undefined && compare(version, otherVersion) > 0
 }
 
-/** Upgrade candidates, newest first. Prereleases count only if they have the same version numbers as `start`. */
+/** Upgrade candidates, newest first. Prereleases count only if they have the same version numbers as `current`. */
 function candidates(start: TagVersion, tags: readonly string[], isInRange: (release: string) => boolean): Versioned[] {
   const digits = ({ numbers }: TagVersion): number => String(numbers[0]).length
   const found = tags.flatMap(tag => {

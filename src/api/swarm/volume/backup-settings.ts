@@ -21,7 +21,7 @@ export const S3_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_
 const PASSED_ON = [...S3_VARIABLES, 'RESTIC_COMPRESSION', 'RESTIC_PACK_SIZE', 'HTTPS_PROXY', 'HTTP_PROXY']
 /** The secret with the repository of the cluster's backups. It also serves volumes whose labels name none. */
 export const CLUSTER_BACKUP_SECRET = 'shoal.backups'
-/** Seals the cluster's state inside the repository. Workers never get it. */
+/** The key that seals the cluster's state inside the repository. Workers never get it. */
 export const STATE_KEY_VARIABLE = 'SHOAL_STATE_KEY'
 const KNOWN = [
   'RESTIC_REPOSITORY',

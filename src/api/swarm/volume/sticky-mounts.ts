@@ -11,7 +11,7 @@ const NOT_PER_SLOT = /\.Node\b|\.Task\.(?:ID|Name)\b/
 
 export interface StickyMount {
   readonly name: string
-  /** Its settings, from the service's labels and its own. */
+  /** The volume's settings, merged from the labels of the service and of the mount. */
   readonly labels: Labels
   readonly isReadOnly: boolean
 }

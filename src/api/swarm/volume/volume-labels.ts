@@ -37,7 +37,7 @@ const FAILOVER_MIN_MS = 15_000
 
 /** The settings of a sticky volume: labels of its service or, overriding them, of its mount. */
 export interface VolumeSettings {
-  /** Undefined: the service's default. */
+  /** Whether the volume is sticky, from FOLLOW_LABEL. Undefined: the service's default. */
   readonly follows: boolean | undefined
   /** true: only one container may write at a time. false: several writers are intended. Undefined: not specified. */
   readonly hasSingleWriter: boolean | undefined
@@ -83,7 +83,8 @@ export function readVolumeSettings(labels: Labels): VolumeSettings {
 }
 
 /**
- * As readVolumeSettings(), for labels that are stored: invalid ones, which an older build accepted, count as absent.
+ * As readVolumeSettings(), for stored labels. If an older build has stored an invalid one, all settings get their
+ * defaults.
  */
 export function storedVolumeSettings(labels: Labels): VolumeSettings {
   try {

@@ -18,7 +18,7 @@ export interface BuildOutput {
   readonly target?: { readonly kind: 'folder' | 'mirror' | 'file' | 'stdout' | 'layout'; readonly path: string }
 }
 
-/** An entitlement that the client grants itself. */
+/** The --allow value that permits mode=delete outside the working directory. Only the client checks it. */
 export const LOCAL_DELETE = 'buildx.local.delete'
 const IMAGE_TYPES: readonly string[] = ['image', 'oci', 'docker']
 const ANNOTATION_LEVEL = /^(manifest|index)(-descriptor)?(\[[\w/-]+\])?$/

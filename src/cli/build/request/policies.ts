@@ -27,7 +27,7 @@ export function refuseRego(path: string, flags: Pick<BuildFlags, 'file' | 'polic
   )
 }
 
-/** Reads the file that `SOURCE_POLICY` names; undefined if the variable is unset. @throws `bad-usage` */
+/** Reads the file that `SOURCE_POLICY_VARIABLE` names; undefined if the variable is unset. @throws `bad-usage` */
 export function readSourcePolicy(environment: Environment): SourceRules | undefined {
   const path = environment[SOURCE_POLICY]
   if (!path) return undefined

@@ -30,7 +30,6 @@ export class PathPatterns {
     return this.#patterns.length === 0
   }
 
-  /** @param above the match of the path's folder */
   match(path: string, above: Match | undefined): Match {
     let isMatched = false
     const byPattern = this.#patterns.map(({ isException, matches }, at) => {

@@ -114,7 +114,7 @@ export class SshAgents implements AsyncDisposable {
 /** Forwards one agent connection of a build step. An agent answers each request before it reads the next. */
 async function forward(call: SocketCall<BytesMessage, BytesMessage>, path: string): Promise<void> {
   const agent = connect(path)
-  // Reported by the reader below.
+  // Socket errors are thrown when the responses are read below.
   agent.on('error', () => undefined)
   const answers = framesOf(agent)
   try {

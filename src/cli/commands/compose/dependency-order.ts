@@ -53,7 +53,7 @@ export async function removeInOrder(folder: FolderStack, services: readonly Serv
   })
 }
 
-/** Calls `end` for each service once its dependents have no tasks left, and waits for the last one to stop. */
+/** Calls `requestStop` for each service once its dependents have no tasks left, and waits for the last one to stop. */
 export async function stopInOrder(
   { context, stack }: FolderStack,
   services: readonly Service[],

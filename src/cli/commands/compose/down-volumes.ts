@@ -18,7 +18,7 @@ const HOW_TO_REMOVE = 'To remove it, run shoal volume rm on its node'
 export interface PlacedVolume {
   readonly name: string
   readonly node: string
-  /** Why it stays; undefined if it is to be removed. */
+  /** Why the volume is kept; undefined if it is to be removed. */
   readonly keptBecause: string | undefined
 }
 

@@ -10,7 +10,6 @@ import { containerPath } from '../../container/container-path.ts'
 
 /** The daemon measures containers once a second. */
 const REFRESH_MS = 1000
-/** Escape sequences: cursor to the top left, clear to the end of the line, clear below. */
 const [HOME, LINE_END, BELOW] = ['\u001b[H', '\u001b[K', '\u001b[J']
 
 type Measured = ContainerStatsResponse | undefined
@@ -53,14 +52,14 @@ export const CONTAINER_STATS = command({
   },
 })
 
-/** The containers on the command line; else all, including new ones. */
+/** The containers on the command line; else those that run now, with --all also the stopped ones. */
 async function namesOf(context: CliContext, words: readonly string[], { all }: Options): Promise<readonly string[]> {
   if (words.length > 0) return words
   const containers = await context.api().get('/containers/json', { all })
   return containers.map(({ Id }) => Id ?? '')
 }
 
-/** @throws ShoalError `some-failed` when all named containers are missing */
+/** @throws ShoalError `some-failed` if the request fails for every container */
 async function measure(context: CliContext, names: readonly string[]): Promise<Measurement> {
   const { signal } = context
   const answers = await Promise.allSettled(

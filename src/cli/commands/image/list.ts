@@ -54,7 +54,7 @@ function withDigest(format: string): string {
   return format.includes('.Digest') ? format : `${format}\t{{.Digest}}`
 }
 
-/** Images by name, newest first, each with its platform below. */
+/** Renders the images, newest first, each with its platform below its names. */
 async function renderImageTree(context: CliContext, images: readonly ImageSummary[]): Promise<string> {
   const rows: (readonly string[])[] = []
   for (const image of images.toSorted((a, b) => (b.Created ?? 0) - (a.Created ?? 0))) {

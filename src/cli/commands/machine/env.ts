@@ -26,7 +26,6 @@ const SHELLS: Readonly<Record<string, Shell>> = {
 }
 const SWARM_FLAG = toggle("Use a manager of the machine's cluster")
 
-/** The address of a machine or a cluster. */
 function addressOf(context: CliContext, name: string | undefined, isSwarm: boolean): { name: string; url: string } {
   const clusters = new KnownMachines(context.environment).clusters()
   const named = clusters.find(cluster => cluster.name === name)

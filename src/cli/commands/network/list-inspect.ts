@@ -49,7 +49,6 @@ type NetworkRow = Readonly<
   Record<'ID' | 'Name' | 'Driver' | 'Scope' | 'IPv4' | 'IPv6' | 'Internal' | 'CreatedAt', string>
 > & { readonly Labels: Labels }
 
-/** The table of networks, sorted by name. */
 function listNetworks(networks: readonly Network[], { noTrunc }: { readonly noTrunc: boolean }): Listing<NetworkRow> {
   return {
     columns: [

@@ -43,7 +43,6 @@ type PluginRow = Readonly<Record<'ID' | 'Name' | 'Description' | 'PluginReferenc
 
 const DESCRIPTION_WIDTH = 45
 
-/** The table of plugins, sorted by name. */
 function listPlugins(plugins: readonly Plugin[], noTrunc: boolean): Listing<PluginRow> {
   return {
     columns: [

@@ -27,7 +27,7 @@ export const COMPLETION = command({
   },
 })
 
-/** The daemon is another program: its flags come from its help. */
+/** `daemon` and `down` are separate programs, so their flags are parsed from their help. */
 async function withOwnFlags(described: DescribedCommand): Promise<DescribedCommand> {
   const [name = ''] = described.names
   return ['daemon', 'down'].includes(name) ? { ...described, flags: flagsOfHelp(await helpOf(name)) } : described

@@ -9,7 +9,6 @@ import { eventText } from '../../output/event-text.ts'
 import { Format, INSPECT_FORMAT } from '../../output/format.ts'
 import { jsonLines } from '../../../base/text/json-lines.ts'
 
-/** Types of the objects in a stack. */
 const TYPES = ['service', 'network', 'secret', 'config', 'container']
 
 export const STACK_EVENTS = command({

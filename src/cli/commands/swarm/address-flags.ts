@@ -1,6 +1,5 @@
 import { text } from '../../command/flag.ts'
 
-/** Addresses of a node. */
 export const ADDRESS_FLAGS = {
   'advertise-addr': text('Address to advertise to other nodes: IP|INTERFACE[:PORT]'),
   'data-path-addr': text('Address or interface for overlay network traffic'),

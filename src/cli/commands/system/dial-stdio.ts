@@ -26,7 +26,6 @@ async function joinStdio({ stdin, stdout }: CliContext, connection: Duplex): Pro
     connection.on('end', resolve)
     connection.on('error', reject)
   })
-  // The daemon has closed the connection.
   stdin.destroy()
   connection.destroy()
   await sending

@@ -7,7 +7,7 @@ import { compareNatural } from '../../output/human.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { slotOf } from '../../output/task-list.ts'
 
-/** Explains a task, by ID or name such as web.3; for a service, its first pending task. */
+/** Explains a task, by ID or by a name such as web.3. For a service, a pending task is preferred. */
 export const TASK_WHY = command({
   usage: '[OPTIONS] TASK|SERVICE',
   examples: ['shoal task why shop_web', 'shoal task why shop_web.3'],
@@ -33,7 +33,9 @@ export const TASK_WHY = command({
   },
 })
 
-/** The task with the name `service.slot` in `service ps`, or the first pending one of a service. */
+/**
+ * The ID of the newest task of `service` or `service.slot`, preferring pending ones; undefined if no service matches.
+ */
 async function findTask(context: CliContext, ref: string): Promise<string | undefined> {
   const services = await context.api().get('/services')
   const named = services

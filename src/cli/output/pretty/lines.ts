@@ -8,7 +8,6 @@ export function pairLines(
     .map(([name, value]) => `${before}${name}=${value}`)
 }
 
-/** A heading with its lines, if there are any. */
 export function section(heading: string, lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : [heading, ...lines]
 }

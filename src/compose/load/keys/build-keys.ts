@@ -8,7 +8,6 @@ import { localPath } from './mounts.ts'
 import { nullable, type Shape } from './shape.ts'
 import { command } from './words.ts'
 
-/** Text or a boolean, which is kept as text. */
 const textOrBoolean: Shape<string> = {
   read: (tree, path, reader) =>
     tree.kind === 'scalar' && typeof tree.value === 'boolean'

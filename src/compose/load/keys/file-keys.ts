@@ -18,7 +18,6 @@ import { service, type ServiceSource } from './service-keys.ts'
 import { nullable, composeOnly, type Shape } from './shape.ts'
 import { command } from './words.ts'
 
-/** An entry of `include`. */
 export interface IncludeSource {
   readonly path?: Texts
   readonly env_file?: Texts

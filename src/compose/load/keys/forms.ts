@@ -185,7 +185,6 @@ export const gpus: Shape<readonly DeviceRequestModel[]> = {
   },
 }
 
-/** A mapping with required keys. */
 export function withRequiredKeys<T>(shape: Shape<T>, ...keys: readonly string[]): Shape<T> {
   return {
     ...shape,
@@ -198,11 +197,9 @@ export function withRequiredKeys<T>(shape: Shape<T>, ...keys: readonly string[])
   }
 }
 
-/** Reports a missing required key. */
 function needKey(tree: Tree, path: Parameters<Reader['fault']>[1], reader: Reader, key: string, hint = ''): void {
   const has = (tree as MapTree).entries.some(entry => entry.key === key)
   if (!has) reader.fault(tree.place, path, `the key ${key} is missing${hint === '' ? '' : `: ${hint}`}`)
 }
 
-/** Texts or numbers, converted to text. */
 export const numbersOrTexts: Shape<Texts> = list(textOrNumber, { isSet: true })

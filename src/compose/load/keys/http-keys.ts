@@ -14,7 +14,7 @@ const word: Shape<string> = {
   },
 }
 
-/** Like `word`, but maps any spelling of true and false to the texts `on` and `off`. */
+/** Like `anyScalar`, but maps any spelling of true to `trueText`, and of false to `falseText`. */
 function wordOrBoolean(on: string, off: string): Shape<string> {
   return {
     read(tree, path, reader) {

@@ -27,7 +27,6 @@ export const text: Shape<string> = {
   },
 }
 
-/** Text or a number, converted to text. */
 export const textOrNumber: Shape<string> = {
   read(tree, path, reader) {
     if (tree.kind !== 'scalar' || tree.value === null || typeof tree.value === 'boolean')
@@ -36,7 +35,10 @@ export const textOrNumber: Shape<string> = {
   },
 }
 
-/** An enumerated value. With `isOpen`, the managers refuse unknown ones. */
+/**
+ * An enumerated value. With `isLenient`, an unknown value is only a warning in version 3 files; the managers validate
+ * it.
+ */
 export function choice<T extends string>(words: readonly T[], isOpen = false): Shape<T> {
   return {
     read(tree, path, reader) {

@@ -13,7 +13,6 @@ import { choice, duration, isText, processors, ratio, size, text, integer, yesNo
 import { nullable, composeOnly, type Shape } from './shape.ts'
 import { command, healthTest } from './words.ts'
 
-/** An entry of `env_file`. */
 export interface EnvFileSource {
   readonly path: string
   /** False: the file is optional. */
@@ -87,7 +86,6 @@ const variables: typeof pairs = {
   },
 }
 
-/** Text that must match a pattern. */
 function matching(pattern: RegExp, wanted: string): Shape<string> {
   return {
     read(tree, path, reader) {

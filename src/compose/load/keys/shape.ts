@@ -12,9 +12,8 @@ export interface Reader {
   readonly home: string | undefined
   readonly places: Places
   readonly budget: Budget
-  /** Whether earlier files exist, which `!reset` and `!override` apply to. */
+  /** Whether `!reset` and `!override` take effect. False for a single version 3 file. */
   readonly hasEarlier: boolean
-  /** Reports an error in the file. */
   fault(place: Place, path: KeyPath, message: string): void
   /**
    * Reports a value that `docker stack deploy` accepts, but the managers refuse or ignore. An error only in files
@@ -34,9 +33,7 @@ export interface Shape<T> {
   merge?(earlier: T, later: T, places: Places): T
   /** Default: the value is written unchanged. */
   write?(value: T): unknown
-  /** The key exists only in the Compose specification. */
   readonly isNew?: boolean
-  /** The key may have no value. */
   readonly isNullable?: boolean
 }
 

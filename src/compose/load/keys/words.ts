@@ -22,7 +22,7 @@ export const command: Shape<Texts> = replaced({
   },
 })
 
-/** A health check: a text runs in the container's shell. */
+/** The `test` of a health check. A plain string becomes a CMD-SHELL command. */
 export const healthTest: Shape<Texts> = replaced({
   ...list(text),
   read(tree, path, reader) {
@@ -35,7 +35,7 @@ export const healthTest: Shape<Texts> = replaced({
   },
 })
 
-/** Splits text into words, with quotes, backslashes and # comments. Returns a text for an error. */
+/** Splits a line into words, with quotes, backslashes and # comments. Returns an error message if it is invalid. */
 export function shellWords(line: string): Texts | string {
   const words: string[] = []
   let word: string | undefined

@@ -19,7 +19,7 @@ export function writeYaml(content: unknown): string {
       if (typeof node.value === 'string' && !isPlain(node.value)) node.type = 'QUOTE_DOUBLE'
     },
   })
-  // These only occur in quoted texts, where the library does not escape them.
+  // ESCAPED characters occur only in quoted strings, where the library leaves them unescaped.
   return document
     .toString({ lineWidth: 0 })
     .replace(new RegExp(ESCAPED, 'g'), found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)

@@ -15,7 +15,6 @@ import { Rollout } from './rollout.tsx'
 const ROLLOUTS_MAX = 6
 const EVENTS_MAX = 7
 
-/** The start page: troubles, the node map, updates, load, the managers' quorum and recent events. */
 export function ClusterView(): VNode {
   const { overview, troubles, troubleGroups, isStale, state, feed } = useDashboard()
   useLoad(['node:*'], ['cluster'])

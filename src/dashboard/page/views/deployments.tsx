@@ -71,7 +71,7 @@ function Outcome({ deployment }: { readonly deployment: Deployment }): VNode {
   )
 }
 
-/** The difference from the revision before, in a line that opens to the values. */
+/** Summarizes the changes since the previous revision, and expands to show the values. */
 function Changes({ stack, revision }: { readonly stack: string; readonly revision: number }): VNode | null {
   const { value, error } = useGet(`${stackPath(stack, 'diff')}?to=${revision}`)
   if (value === undefined) return error === undefined ? null : <p class="dim">Its changes cannot be read: {error}</p>

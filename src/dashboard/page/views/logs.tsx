@@ -164,7 +164,7 @@ function taskName({ tasks, services, nodes }: ClusterState, id: string): string 
   return task && service ? `${shortName(service)}.${task.slot || (nodes.get(task.nodeId)?.name ?? '')}` : id.slice(0, 8)
 }
 
-/** Stays at the newest line, unless the reader has scrolled up. */
+/** A log pane that scrolls to the newest line, unless the user has scrolled up. */
 export function LogLines({
   lines,
   hasSources,

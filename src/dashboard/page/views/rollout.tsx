@@ -6,7 +6,7 @@ import { linkTo, useDashboard } from '../dashboard.ts'
 import { Meter, outageClass } from '../components.tsx'
 import { UpdateActions } from '../service-actions.tsx'
 
-/** Beyond this, one bar stands for all slots. */
+/** With more slots than this, a single progress bar replaces the marks for each slot. */
 const SLOTS_MAX = 60
 
 /** An update in progress, slot by slot. */

@@ -9,7 +9,7 @@ interface SpecProps {
   readonly spec: ServiceSpec
 }
 
-/** The values appear only on request, since others may see the screen. */
+/** The environment variables. Values are masked until requested, since others may see the screen. */
 export function Variables({ spec }: SpecProps): VNode {
   const [areShown, setShown] = useState(false)
   const isAdmin = useHasRole('admin')

@@ -36,7 +36,6 @@ const LAST_LINES = 8
 const IMAGE_LABEL = 'Labels.com.docker.stack.image'
 const OUTCOMES = { completed: 'completed', rollback_completed: 'rolled back' } as Readonly<Record<string, string>>
 
-/** The page of a service: its update progress, tasks, load, settings and last change. */
 export function ServiceView({ name }: { readonly name: string }): VNode {
   const summary = [...useDashboard().overview.services.values()].find(({ service }) => service.name === name)
   if (summary !== undefined) return <ServicePage summary={summary} />
@@ -234,7 +233,7 @@ function SlotNote({ slot: { phase, task, failures, service } }: { readonly slot:
   return task.error === '' || task.hasEnded ? null : <div>{task.error}</div>
 }
 
-/** The sum of all tasks, beside what it was when the last update began. */
+/** The total load of the service's tasks, compared with the load before the last update. */
 function ServiceLoad({ summary: { service, slots, running } }: { readonly summary: ServiceSummary }): VNode {
   const { state } = useDashboard()
   const [latest, samples] = [state.latest.get(`service:${service.id}`), state.history.get(`service:${service.id}`)]

@@ -11,7 +11,6 @@ import { useAddresses } from '../../../features/ingress/page.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']
 
-/** Lists all services by stack, with their task counts, images and load. */
 export function ServicesView(): VNode {
   const { overview, troubleGroups } = useDashboard()
   const mayDeploy = useHasRole('admin')

@@ -17,7 +17,6 @@ import { ServiceTable } from './services.tsx'
 
 const POLL_MS = 3_000
 
-/** The page of a stack: its services, deployments, addresses and backups. */
 export function StackView({ name }: { readonly name: string }): VNode {
   const stack = stackSummaries(useDashboard().overview).find(each => each.name === name)
   return stack === undefined ? <Missing what={`stack ${name}`} /> : <StackPage stack={stack} />
@@ -88,7 +87,6 @@ function StackTroubles({ stack: { name } }: { readonly stack: StackSummary }): V
   )
 }
 
-/** Lists the stacks, each with the health of its worst service. */
 export function StacksView(): VNode {
   const stacks = stackSummaries(useDashboard().overview)
   const addressesOf = useAddresses()

@@ -8,9 +8,9 @@ import { usesVolumePerNode, volumePlaceholders, type PlannedService } from './se
 import { mountsOf, withConstraints } from './service-specs.ts'
 
 /**
- * The node with the service's data, if sticky volumes are enough to keep the service there. They are not for host
- * paths, nor for several replicas: a replica could start on a further node, with an empty or stale volume.
- * @param all the services that move with it
+ * The node with the service's data, if sticky volumes are enough to keep the service there. They are not enough with
+ * host paths, or with several replicas: one could start on another node, with an empty or stale volume.
+ * @param all the services that move together with this one
  */
 export function stickyNodeOf(service: PlannedService, all: readonly PlannedService[]): string | undefined {
   const { spec, paths, volumes, replicas = Infinity } = service

@@ -1,4 +1,3 @@
-/** The plan as text. Pure. */
 import { humanSize } from '../../../base/human-size.ts'
 import type { Phase } from '../move-record.ts'
 import type { DiskState, Survey } from '../survey.ts'

@@ -44,7 +44,6 @@ export function* serviceNotes(
   }
 }
 
-/** Notes on the swarm as a whole. */
 export function swarmNotes({ docker, hosts }: Survey): readonly string[] {
   const notes = docker.services
     .filter(service => staysInDocker(service, docker.tasks))

@@ -47,7 +47,10 @@ export function nodesOfService({ nodes, tasks }: ClusterState, serviceId: string
     .sort()
 }
 
-/** Host names of the nodes that the constraints allow. A constraint of another kind allows all. */
+/**
+ * Host names of the nodes that the constraints allow. Only constraints on a node's id, host name, role and labels are
+ * evaluated; others allow every node.
+ */
 export function allowedNodes(spec: ServiceSpec, nodes: readonly Node[]): readonly string[] {
   return nodes.filter(node => constraintsOf(spec).every(constraint => allows(constraint, node))).map(hostnameOf)
 }

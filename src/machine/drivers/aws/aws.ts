@@ -100,7 +100,6 @@ class Aws implements Provider {
     ]
   }
 
-  /** The parameters of RunInstances. */
   async #runParameters(
     name: string,
     publicKey: string,

@@ -69,7 +69,7 @@ export async function offerOf(
   return { ...chosen, image: urn, warnings: [...chosen.warnings, ...image.warnings] }
 }
 
-/** The other main regions in that part of the world. Refuses an unknown region. */
+/** The other recommended regions in the same geography group. Throws for an unknown region. */
 async function neighboursOf(arm: ResourceManager, subscription: string, region: string): Promise<string[]> {
   const listed = await arm.list<Location>(`${subscription}/locations`)
   const all = listed.filter(({ metadata }) => metadata?.regionType !== 'Logical')

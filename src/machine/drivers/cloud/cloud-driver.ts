@@ -206,7 +206,6 @@ async function withAlternatives(error: unknown, offer: Offer): Promise<unknown> 
   return withSentence(error, `Use ${choices || 'another --size or --region'}, or try again later`)
 }
 
-/** Returns a copy of the error with a sentence appended to its message. */
 function withSentence(error: unknown, sentence: string): ShoalError {
   const message = `${messageOf(error).replace(/\.$/, '')}. ${sentence}`
   return error instanceof ShoalError

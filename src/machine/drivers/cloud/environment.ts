@@ -30,7 +30,7 @@ export function readEndpoint(environment: Environment, names: readonly string[],
   return checkEndpoint(readVariable(environment, ...names) ?? standard, names.join(' or '))
 }
 
-/** Returns the URL without a final slash. */
+/** Requires an HTTPS URL, or HTTP on loopback, and returns it without a final slash. */
 export function checkEndpoint(text: string, source: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (url?.protocol === 'https:' || (url?.protocol === 'http:' && LOOPBACK.test(url.hostname)))

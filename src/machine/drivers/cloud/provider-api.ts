@@ -37,7 +37,7 @@ export interface ApiRequest {
   readonly query?: Readonly<Record<string, string | undefined>>
   readonly json?: unknown
   readonly form?: string
-  /** Not idempotent: it is not repeated when its outcome is unknown. See `createOnce`. */
+  /** Marks a request that is not idempotent, so it is not retried when its outcome is unknown. See `createOnce`. */
   readonly once?: boolean
 }
 

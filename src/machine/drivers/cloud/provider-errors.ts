@@ -22,7 +22,6 @@ export function reasonOfStatus(status: number): Reason {
   return status === 409 ? 'exists' : 'refused'
 }
 
-/** The reason of the first pattern that matches. */
 export function reasonOf(text: string, patterns: readonly (readonly [RegExp, Reason])[]): Reason | undefined {
   return patterns.find(([pattern]) => pattern.test(text))?.[1]
 }

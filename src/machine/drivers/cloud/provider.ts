@@ -70,7 +70,7 @@ export interface Provider {
   isTaken(name: string): Promise<boolean>
   /** Finds a machine by name, among those that have Shoal's tag. */
   find(name: string): Promise<CloudMachine | undefined>
-  /** Creates the machine and what it needs, each unless it exists. */
+  /** Creates the machine and the resources that it needs, skipping any that exist. */
   launch(name: string, publicKey: string, offer: Offer): Promise<void>
   power(machine: CloudMachine, action: PowerAction): Promise<void>
   /** Deletes whatever exists of the machine, and the shared resources if no machine is left. */

@@ -23,7 +23,7 @@ export interface Size {
   readonly memoryMib: number
   readonly hourly?: { readonly amount: number; readonly currency: string }
   readonly obstacle?: Obstacle | undefined
-  /** It can be ordered, but is deprecated. */
+  /** A deprecation notice for a size that can still be ordered. */
   readonly warning?: string | undefined
   /** Never suggested: it has a GPU, or needs settings that the driver does not make. */
   readonly isSpecial?: boolean

@@ -27,7 +27,7 @@ interface ServerType {
 }
 interface Image {
   readonly id: number
-  /** Snapshots and backups have none. */
+  /** Null for snapshots and backups. */
   readonly name: string | null
   readonly os_flavor: string
   readonly architecture: ServerType['architecture']

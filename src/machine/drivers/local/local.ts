@@ -80,7 +80,7 @@ class LocalDriver implements MachineDriver {
     const { options, cpus, memoryMib, prefix } = readSettings(order.options)
     const isDebian = options.image === DEBIAN_IMAGE
     const isNew = (await this.#store.read(order.name)) === undefined
-    // An existing machine has its own copy of the file.
+    // An existing machine has its own copy of the image, so only a new one needs the file.
     if (!isDebian && !existsSync(options.image) && isNew)
       throw badOption(`unknown image "${options.image}": give ${DEBIAN_IMAGE}, or the path of a cloud image`)
     requireRoot()

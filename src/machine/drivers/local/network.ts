@@ -41,7 +41,7 @@ export async function checkSubnet(programs: Programs, prefix: string, signal: Ab
   }
 }
 
-/** Puts a running machine's tap device on the bridge, which it creates if needed: a reboot of the host removes it. */
+/** Attaches a running machine's tap device to the bridge. Creates the bridge if needed, as after a host reboot. */
 export async function connectTap(programs: Programs, address: string, signal: AbortSignal): Promise<void> {
   const ip = (...words: string[]) => programs.run('ip', words, signal)
   const prefix = prefixOf(address)

@@ -16,7 +16,6 @@ const PACKAGES = {
 }
 export type Program = keyof typeof PACKAGES
 
-/** Runs the host's programs. */
 export class Programs {
   readonly #environment: Record<string, string | undefined> & { readonly PATH: string }
 

@@ -64,7 +64,6 @@ export async function qemuPid(folder: string): Promise<number | undefined> {
   return words?.includes(file) === true ? pid : undefined
 }
 
-/** Presses the ACPI power button. */
 export async function pressPowerButton(folder: string): Promise<void> {
   const commands = ['qmp_capabilities', 'system_powerdown'].map(execute => JSON.stringify({ execute })).join('\n')
   await exchange({ path: join(folder, 'monitor') }, commands, /"return"[^]*"return"/)

@@ -107,7 +107,7 @@ function readForwardAuth(options: TraefikOptions): Effect {
     forwarded: trusts === undefined ? 'renewed' : trusts ? undefined : 'own',
     cookies: listed('addauthcookiestoresponse'),
     keepsMethod: options.lenient('preserverequestmethod', readFlag),
-    // No client could follow a redirect to the name of a service.
+    // Not for an address that is a bare service name, since no client could follow a redirect to it.
     resolvesLocation:
       options.lenient('preservelocationheader', readFlag) !== true && /[.:]/.test(new URL(address).hostname),
     signInUrl: options.added('authsigninurl', readUrl),

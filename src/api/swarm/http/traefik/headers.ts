@@ -29,7 +29,10 @@ const SWITCHES = [
   ['contenttypenosniff', 'X-Content-Type-Options', 'nosniff', undefined],
 ] as const
 
-/** The steps of Traefik's middleware `headers`. In a response CORS wins over custom headers, and those over others. */
+/**
+ * The steps of Traefik's middleware `headers`. In a response, CORS headers override custom ones, which override the
+ * security headers.
+ */
 export function readTraefikHeaders(options: TraefikOptions): readonly HttpStep[] {
   const cors = readCors(options)
   const isDevelopment = options.flag('isdevelopment')
@@ -107,7 +110,7 @@ function securityHeaders(options: TraefikOptions): HeaderValues {
   return Object.fromEntries(headers)
 }
 
-/** The headers that are for HTTPS alone. */
+/** Reads the HSTS and key pinning headers, which are normally sent only over HTTPS. */
 function readTransportSecurity(options: TraefikOptions): readonly HttpStep[] {
   const secureIf = Object.fromEntries(
     options

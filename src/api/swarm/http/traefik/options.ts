@@ -73,7 +73,7 @@ export class TraefikOptions {
     return label === undefined ? undefined : readCount(label)
   }
 
-  /** Reads an option that 0.1.0 refused. */
+  /** Reads an option that 0.1.0 refused, and reports that it needs newer nodes. */
   added<T>(option: string, reader: (label: Label) => T): T | undefined {
     const label = this.label(option)
     if (label === undefined) return undefined

@@ -60,8 +60,8 @@ function shadows(outer: Front, inner: Front): boolean {
 }
 
 /**
- * Handles a shadowed router. That is a mistake unless a priority label asks for it, and the router never loses its
- * protection.
+ * Handles a router (`inner`) that another (`outer`) shadows. Shadowing is a mistake unless a priority label asks for
+ * it, and `inner` never loses its protection.
  */
 function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
   const place = `${inner.host}${inner.path}`
