@@ -25,7 +25,7 @@ export class WriteBehind {
   /** @returns false if the writes are only in memory */
   async write(writes: readonly KvWrite[], durable = true): Promise<boolean> {
     for (const write of writes) this.#unwritten.set(write.key, write)
-    if (this.#problem === undefined && this.#lastRetry === undefined) return this.#try(writes, durable)
+    if (this.#problem === undefined && this.#lastRetry === undefined) return this.#tryWrite(writes, durable)
     const retry = Promise.resolve(this.#lastRetry).then(async () => this.#retryUnwritten())
     this.#lastRetry = retry
     const isWritten = await retry
@@ -34,13 +34,13 @@ export class WriteBehind {
   }
 
   async #retryUnwritten(): Promise<boolean> {
-    if (!(await this.#try([...this.#unwritten.values()], true))) return false
+    if (!(await this.#tryWrite([...this.#unwritten.values()], true))) return false
     if (this.#problem !== undefined) this.#logger.info('the state of tasks is stored again')
     this.#problem = undefined
     return true
   }
 
-  async #try(writes: readonly KvWrite[], durable: boolean): Promise<boolean> {
+  async #tryWrite(writes: readonly KvWrite[], durable: boolean): Promise<boolean> {
     try {
       if (writes.length > 0) await this.#kv.batch(writes, { durable })
     } catch (err) {

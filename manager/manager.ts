@@ -175,7 +175,7 @@ export class Manager implements AsyncDisposable {
     this.#relays = new TaskAccessRelay({ clock, random, summon, isDown })
     this.#troubles = this.#createTroubleCache()
     this.#featureParts = this.#lendParts()
-    this.#attendants = features.flatMap(feature => feature.attend?.(this.#featureParts) ?? [])
+    this.#attendants = features.flatMap(feature => feature.runOnEveryManager?.(this.#featureParts) ?? [])
     this.#featureRpcs = features.flatMap(
       feature => feature.rpcs?.(this.#featureParts, () => workOf(this.#gate).of(feature)) ?? [],
     )

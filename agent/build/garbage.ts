@@ -20,8 +20,8 @@ const TEMPORARY_KEEP_MS = 48 * HOUR_MS
 const TEMPORARY_BYTES_MAX = 512 * 1024 ** 2
 const KEEP_MS = 60 * 24 * HOUR_MS
 const LARGE_CACHE_RECORDS = 500
-const PAUSE_MS = 10_000
-const PAUSE_BYTES = 256 * 1024 ** 2
+const COLLECTION_INTERVAL_MS = 10_000
+const COLLECTION_INTERVAL_BYTES = 256 * 1024 ** 2
 
 /** dockerd's defaults, by the size of the disk. */
 export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheLimits {
@@ -44,7 +44,10 @@ export function isCollectionDue(
   now: Omit<GarbageCollectionRun, 'records'>,
 ): boolean {
   if (last === undefined || last.records <= LARGE_CACHE_RECORDS) return true
-  return Math.abs(now.nowMs - last.nowMs) >= PAUSE_MS || last.freeBytes - now.freeBytes >= PAUSE_BYTES
+  return (
+    Math.abs(now.nowMs - last.nowMs) >= COLLECTION_INTERVAL_MS ||
+    last.freeBytes - now.freeBytes >= COLLECTION_INTERVAL_BYTES
+  )
 }
 
 /** Least recently used first. */

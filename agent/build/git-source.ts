@@ -45,11 +45,11 @@ export async function checkOut(address: GitAddress, folder: string, options: Git
   if (shallowFetchError !== '') await git.run('fetch', '-q', '--tags', 'origin', '+refs/heads/*:refs/remotes/origin/*')
   const found = shallowFetchError === '' ? 'FETCH_HEAD' : await git.find(wanted)
   if (found === undefined)
-    throw failed(remote, `repository does not contain ref ${wanted}, output: ${shallowFetchError}`)
+    throw gitError(remote, `repository does not contain ref ${wanted}, output: ${shallowFetchError}`)
   const commit = await git.run('rev-parse', `${found}^{commit}`)
   const object = await git.run('rev-parse', found)
   if (checksum !== '' && !commit.startsWith(checksum) && !object.startsWith(checksum))
-    throw failed(remote, `expected checksum to match ${checksum}, got ${commit}`)
+    throw gitError(remote, `expected checksum to match ${checksum}, got ${commit}`)
   await git.run('checkout', '-q', '--detach', commit)
   if (submodules) await git.run('submodule', 'update', '-q', '--init', '--recursive', '--depth=1')
   if (options.keepsGitDir) await tidyGitDir(git, folder, address, { commit, object })
@@ -95,7 +95,7 @@ class Git {
         'git-missing',
         `git is not installed on this host: ${howToInstall('git')}`,
       )
-    if (code !== 0) throw failed(args.join(' '), stderr)
+    if (code !== 0) throw gitError(args.join(' '), stderr)
     return stdout
   }
 
@@ -150,6 +150,6 @@ async function* lineOf(text: string): AsyncIterable<Uint8Array> {
   yield Buffer.from(`${text}\n`)
 }
 
-function failed(what: string, output: string): ShoalError {
+function gitError(what: string, output: string): ShoalError {
   return new ShoalError('unavailable', 'git-failed', `git ${what.split(' ').map(withoutPassword).join(' ')}: ${output}`)
 }

@@ -75,7 +75,7 @@ export class NodeVolumes implements AsyncDisposable {
     this.startPolling()
     for (const backoff = new Backoff({ ...CSI_BACKOFF, random: this.#deps.random }); ;) {
       signal.throwIfAborted()
-      const assignments = this.#granted(task)
+      const assignments = this.#grantedAssignments(task)
       if (assignments === undefined) {
         await this.#changed.wait(signal)
         continue
@@ -115,7 +115,7 @@ export class NodeVolumes implements AsyncDisposable {
     await this.#tasks[Symbol.asyncDispose]()
   }
 
-  #granted(task: Task): readonly VolumeAssignment[] | undefined {
+  #grantedAssignments(task: Task): readonly VolumeAssignment[] | undefined {
     const granted = new Set<VolumeAssignment>()
     for (const { volumeId, readOnly } of task.clusterVolumes?.mounts ?? []) {
       const assignment = this.#assignments?.get(volumeId)

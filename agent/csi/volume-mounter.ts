@@ -94,7 +94,7 @@ export class VolumeMounter implements Mounter {
     await call(NODE_RPC.nodePublishVolume, { ...request, targetPath, readonly: access?.sharing === 'readonly' })
     // Without a mount, the task would write its data to this host's disk.
     if (!this.#deps.mounts.under(path).includes(path))
-      throw unfit(`the plugin ${driver} reported success, but nothing is mounted at ${path}`)
+      throw pluginUnfitError(`the plugin ${driver} reported success, but nothing is mounted at ${path}`)
     return path
   }
 
@@ -106,14 +106,15 @@ export class VolumeMounter implements Mounter {
     const volumeId = record.info?.volumeId ?? ''
     const paths = [targetPath, stagingTargetPath].filter(path => path !== '').map(hostPath)
     // NOT_FOUND: the volume was deleted while this node was away. The check of the mounts decides then.
-    const unlessDeleted = (error: unknown): void => {
+    const ignoreNotFound = (error: unknown): void => {
       if (!(error instanceof ShoalError) || error.kind !== 'not-found') throw error
     }
-    await call(NODE_RPC.nodeUnpublishVolume, { volumeId, targetPath }).catch(unlessDeleted)
+    await call(NODE_RPC.nodeUnpublishVolume, { volumeId, targetPath }).catch(ignoreNotFound)
     if (stagingTargetPath !== '')
-      await call(NODE_RPC.nodeUnstageVolume, { volumeId, stagingTargetPath }).catch(unlessDeleted)
-    const [left] = paths.flatMap(path => this.#deps.mounts.under(path))
-    if (left !== undefined) throw unfit(`the plugin ${record.driver} did not unmount ${left}`)
+      await call(NODE_RPC.nodeUnstageVolume, { volumeId, stagingTargetPath }).catch(ignoreNotFound)
+    const [stillMounted] = paths.flatMap(path => this.#deps.mounts.under(path))
+    if (stillMounted !== undefined)
+      throw pluginUnfitError(`the plugin ${record.driver} did not unmount ${stillMounted}`)
     // Never remove recursively. Errors are ignored, because the plugin may have removed the folders itself.
     await Promise.allSettled(paths.map(path => rmdir(path)))
     await this.#deps.kv.batch([{ kind: 'delete', key: KEY_PREFIX + id }])
@@ -123,10 +124,10 @@ export class VolumeMounter implements Mounter {
 
   async #open({ id, driver }: VolumeAssignment, signal: AbortSignal): Promise<OpenPlugin> {
     const plugin = findPlugin(this.#deps.plugins.list('csinode'), driver)
-    if (plugin === undefined) throw unfit(`the CSI plugin ${driver} is not enabled on the node`)
+    if (plugin === undefined) throw pluginUnfitError(`the CSI plugin ${driver} is not enabled on the node`)
     const propagated = plugin.propagatedMount?.pluginPath
     if (propagated === undefined || !`${PUBLISHED}/`.startsWith(`${propagated}/`))
-      throw unfit(`the plugin ${driver} needs "propagatedMount": "${PUBLISHED}" in its config.json`)
+      throw pluginUnfitError(`the plugin ${driver} needs "propagatedMount": "${PUBLISHED}" in its config.json`)
     const socketMs = await stat(plugin.socketPath).then(
       ({ ctimeMs }) => ctimeMs,
       () => 0,
@@ -148,6 +149,6 @@ export class VolumeMounter implements Mounter {
   }
 }
 
-function unfit(message: string): ShoalError {
+function pluginUnfitError(message: string): ShoalError {
   return new ShoalError('failed-precondition', 'csi-plugin-unfit', message)
 }

@@ -8,7 +8,7 @@ export function withClusterVolumes(assigned: Task, inner: Controller, volumes: P
   if (assigned.clusterVolumes === undefined) return inner
   let task = assigned
   let hostPaths: ReadonlyMap<string, string> = new Map()
-  const mounted = (step: () => Promise<void>, signal: AbortSignal): Promise<void> =>
+  const whileMounted = (step: () => Promise<void>, signal: AbortSignal): Promise<void> =>
     volumes.use(
       task,
       paths => {
@@ -24,8 +24,8 @@ export function withClusterVolumes(assigned: Task, inner: Controller, volumes: P
       inner.update(withBindMounts(task, hostPaths))
     },
     fetchNext: async (next, signal) => inner.fetchNext?.(next, signal) ?? false,
-    prepare: signal => mounted(() => inner.prepare(signal), signal),
-    start: (signal, clients) => mounted(() => inner.start(signal, clients), signal),
+    prepare: signal => whileMounted(() => inner.prepare(signal), signal),
+    start: (signal, clients) => whileMounted(() => inner.start(signal, clients), signal),
     wait: (signal, clients) => inner.wait(signal, clients),
     shutdown: (signal, clients) => inner.shutdown(signal, clients),
     remove: signal => inner.remove(signal),

@@ -6,9 +6,9 @@ const OPEN_FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants
 const BATCH = 16
 
 const SLASH = Buffer.from('/')
-const ENTRIES_MAX = 50
+const SMALL_TREE_ENTRIES_MAX = 50
 /** Size limit of a tree for removeSmall(): freeing more space would block the event loop noticeably. */
-const BYTES_MAX = 1 << 20
+const SMALL_TREE_BYTES_MAX = 1 << 20
 
 interface Level {
   readonly identity: string
@@ -26,7 +26,7 @@ export async function removeTree(path: string | Buffer): Promise<void> {
   let here = await open(path, OPEN_FOLDER_FLAGS)
   const goTo = async (name: Buffer | string): Promise<void> => {
     const before = here
-    here = await open(inside(here, name), OPEN_FOLDER_FLAGS)
+    here = await open(pathInFolder(here, name), OPEN_FOLDER_FLAGS)
     await before.close()
   }
   try {
@@ -43,7 +43,7 @@ export async function removeTree(path: string | Buffer): Promise<void> {
       if (parent === undefined) break
       await goTo('..')
       if (identityOf(here) !== parent.identity) throw new Error(`a folder in ${String(path)} was moved meanwhile`)
-      await rmdir(inside(here, parent.folders.pop() ?? ''))
+      await rmdir(pathInFolder(here, parent.folders.pop() ?? ''))
     }
   } finally {
     await here.close()
@@ -52,12 +52,14 @@ export async function removeTree(path: string | Buffer): Promise<void> {
 }
 
 async function removeFiles(folder: FileHandle): Promise<Level> {
-  const names = await readdir(inside(folder, ''), 'buffer')
+  const names = await readdir(pathInFolder(folder, ''), 'buffer')
   const folders: Buffer[] = []
   for (let at = 0; at < names.length; at += BATCH) {
     // Wait for all deletions before the folder is closed, because its descriptor number may then be reused.
     const results = await Promise.allSettled(
-      names.slice(at, at + BATCH).map(async name => (await removeFile(inside(folder, name))) || folders.push(name)),
+      names
+        .slice(at, at + BATCH)
+        .map(async name => (await removeFile(pathInFolder(folder, name))) || folders.push(name)),
     )
     for (const result of results) if (result.status === 'rejected') throw result.reason
   }
@@ -76,7 +78,7 @@ async function removeFile(path: string | Buffer): Promise<boolean> {
   }
 }
 
-function inside({ fd }: FileHandle, name: Buffer | string): Buffer {
+function pathInFolder({ fd }: FileHandle, name: Buffer | string): Buffer {
   return Buffer.concat([Buffer.from(`/proc/self/fd/${fd}/`), Buffer.from(name)])
 }
 
@@ -101,7 +103,7 @@ export function removeSmall(path: string): boolean {
         const stat = lstatSync(entry)
         bytes += stat.isDirectory() ? 0 : stat.size
         ;(stat.isDirectory() ? folders : files).push(entry)
-        if (folders.length + files.length > ENTRIES_MAX || bytes > BYTES_MAX) return false
+        if (folders.length + files.length > SMALL_TREE_ENTRIES_MAX || bytes > SMALL_TREE_BYTES_MAX) return false
       }
     for (const file of files) unlinkSync(file)
     for (const folder of folders.reverse()) rmdirSync(folder)

@@ -2,7 +2,7 @@ import { parseReference, splitRepository } from '../../src/api/engine/image-refe
 import { ShoalError } from '../../src/base/errors.ts'
 import { dockerfileError } from './dockerfile-error.ts'
 
-const NAMES: readonly string[] = ['syntax', 'escape', 'check']
+const DIRECTIVE_NAMES: readonly string[] = ['syntax', 'escape', 'check']
 
 /** Images of Docker's own frontend. Its language is built in, so none of them is pulled, whatever version is named. */
 const BUILT_IN = /(^|\/)docker\/dockerfile(-upstream)?$/
@@ -13,7 +13,7 @@ export function directivesOf(lines: readonly string[]): ReadonlyMap<string, stri
   for (const line of lines) {
     const [, word = '', value = ''] = /^#\s*([a-z][a-z0-9]*)\s*=(.+)$/is.exec(line) ?? []
     const name = word.toLowerCase()
-    if (!NAMES.includes(name)) break
+    if (!DIRECTIVE_NAMES.includes(name)) break
     if (found.has(name)) throw dockerfileError(`only one ${name} parser directive can be used`)
     found.set(name, value.trim())
   }
@@ -22,7 +22,7 @@ export function directivesOf(lines: readonly string[]): ReadonlyMap<string, stri
 
 /** The first word of the `syntax` or `check` directive, which may follow a "#!" line; '' if there is none. */
 export function directiveOf(name: 'syntax' | 'check', text: string): string {
-  const lines = text.replace(/^\ufeff/, '').split(/\r?\n/, NAMES.length + 1)
+  const lines = text.replace(/^\ufeff/, '').split(/\r?\n/, DIRECTIVE_NAMES.length + 1)
   const value = directivesOf(lines[0]?.startsWith('#!') === true ? lines.slice(1) : lines).get(name)
   return value?.split(' ', 1)[0] ?? ''
 }

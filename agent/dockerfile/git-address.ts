@@ -49,27 +49,29 @@ function withOptions(remote: string, query: string, fragment: string): GitAddres
     return value
   }
   const refs = [ref, take('ref'), prefixed('refs/tags/', take('tag')), prefixed('refs/heads/', take('branch'))]
-  const switches = new Map(SWITCHES.filter(name => options.has(name)).map(name => [name, isOn(name, take(name))]))
+  const switches = new Map(
+    SWITCHES.filter(name => options.has(name)).map(name => [name, parseSwitch(name, take(name))]),
+  )
   const address = {
     remote,
-    ref: one('ref', refs),
-    directory: pathNames(one('subdir', [directory, take('subdir')])).join('/'),
-    checksum: one('checksum', [take('checksum'), take('commit')]),
+    ref: singleValue('ref', refs),
+    directory: pathNames(singleValue('subdir', [directory, take('subdir')])).join('/'),
+    checksum: singleValue('checksum', [take('checksum'), take('commit')]),
     keepGitDir: switches.get('keep-git-dir'),
     submodules: switches.get('submodules') ?? true,
   }
   const [unknown] = options.keys()
-  if (unknown !== undefined) throw bad(remote, `unexpected query ${JSON.stringify(unknown)}`)
-  if (/^-|[\s\\]|\.\./.test(address.ref)) throw bad(remote, `invalid ref ${JSON.stringify(address.ref)}`)
+  if (unknown !== undefined) throw invalidAddress(remote, `unexpected query ${JSON.stringify(unknown)}`)
+  if (/^-|[\s\\]|\.\./.test(address.ref)) throw invalidAddress(remote, `invalid ref ${JSON.stringify(address.ref)}`)
   return address
 
-  function one(name: string, values: readonly string[]): string {
+  function singleValue(name: string, values: readonly string[]): string {
     const [first = '', second] = [...new Set(values.filter(value => value !== ''))]
-    if (second !== undefined) throw bad(remote, `${name} conflicts: ${first} and ${second}`)
+    if (second !== undefined) throw invalidAddress(remote, `${name} conflicts: ${first} and ${second}`)
     return first
   }
-  function isOn(name: string, value: string): boolean {
-    if (!/^(|1|t|true|0|f|false)$/i.test(value)) throw bad(remote, `invalid ${name} value: ${value}`)
+  function parseSwitch(name: string, value: string): boolean {
+    if (!/^(|1|t|true|0|f|false)$/i.test(value)) throw invalidAddress(remote, `invalid ${name} value: ${value}`)
     return !/^(0|f)/i.test(value)
   }
 }
@@ -78,6 +80,6 @@ function prefixed(prefix: string, name: string): string {
   return name === '' || name.startsWith(prefix) ? name : `${prefix}${name}`
 }
 
-function bad(remote: string, problem: string): ShoalError {
+function invalidAddress(remote: string, problem: string): ShoalError {
   return new ShoalError('invalid-argument', 'bad-dockerfile', `git repository ${remote}: ${problem}`)
 }

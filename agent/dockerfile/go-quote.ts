@@ -1,4 +1,4 @@
-const NAMED: Readonly<Record<string, string>> = {
+const ESCAPE_LETTERS: Readonly<Record<string, string>> = {
   '\x07': 'a',
   '\b': 'b',
   '\f': 'f',
@@ -18,5 +18,5 @@ export function goQuotedList(words: readonly string[]): string {
 function escaped(char: string): string {
   const code = char.codePointAt(0) ?? 0
   const [letter, digits] = code < 0x80 ? ['x', 2] : code < 0x1_0000 ? ['u', 4] : ['U', 8]
-  return `\\${NAMED[char] ?? letter + code.toString(16).padStart(digits, '0')}`
+  return `\\${ESCAPE_LETTERS[char] ?? letter + code.toString(16).padStart(digits, '0')}`
 }

@@ -5,13 +5,15 @@ import { Flags } from './flags.ts'
 import type { DockerfileNode } from './parse-dockerfile.ts'
 import { jsonWords, splitFirstWord } from './split-instruction.ts'
 
-const TIMES = {
+const DURATION_FIELD_BY_FLAG = {
   interval: 'Interval',
   timeout: 'Timeout',
   'start-period': 'StartPeriod',
   'start-interval': 'StartInterval',
 } as const
-const FLAGS = Object.fromEntries([...Object.keys(TIMES), 'retries'].map(name => [name, 'value' as const]))
+const FLAGS = Object.fromEntries(
+  [...Object.keys(DURATION_FIELD_BY_FLAG), 'retries'].map(name => [name, 'value' as const]),
+)
 
 const MILLISECOND_NS = 1e6
 /** Far longer than the text of any real duration. */
@@ -33,7 +35,9 @@ export function readHealthcheck(node: DockerfileNode): HealthConfig {
   if (type !== 'CMD') throw dockerfileError(`Unknown type ${JSON.stringify(type)} in HEALTHCHECK (try CMD)`, line)
   if (isEmpty) throw dockerfileError('Missing command after HEALTHCHECK CMD', line)
   const options = [
-    ...Object.entries(TIMES).map(([flag, field]) => [field, nanos(flag, flags.one(flag) ?? '0', line)] as const),
+    ...Object.entries(DURATION_FIELD_BY_FLAG).map(
+      ([flag, field]) => [field, nanos(flag, flags.one(flag) ?? '0', line)] as const,
+    ),
     ['Retries', retries(flags.one('retries') ?? '0', line)] as const,
   ]
   return {
@@ -62,12 +66,12 @@ function retries(text: string, line: number): number {
 
 /** As Go prints a pointer to the struct, for the classic builder's history. */
 export function healthComment(health: HealthConfig): string {
-  const times = Object.values(TIMES).map(name => goDuration(health[name] ?? 0))
+  const times = Object.values(DURATION_FIELD_BY_FLAG).map(name => goDuration(health[name] ?? 0))
   return `&{[${(health.Test ?? []).join(' ')}] ${times.join(' ')} ${health.Retries ?? 0}}`
 }
 
 /** As Go prints the struct with its field names, for BuildKit's history. */
 export function healthFields(health: HealthConfig): string {
-  const times = Object.values(TIMES).map(name => `${name}:${goDuration(health[name] ?? 0)}`)
+  const times = Object.values(DURATION_FIELD_BY_FLAG).map(name => `${name}:${goDuration(health[name] ?? 0)}`)
   return `{Test:[${(health.Test ?? []).join(' ')}] ${times.join(' ')} Retries:${health.Retries ?? 0}}`
 }

@@ -60,16 +60,16 @@ export function outlineDockerfile(text: string, build: DescribedBuild): Outline 
   const results = new Map<number | undefined, OutlinedStage>()
   for (const [index, stage] of stages.entries())
     if (reachable.has(index)) results.set(index, collector.add(stage, results.get(bases[index])))
-  return { ...named(name), ...described(target?.node, name), ...collector.result() }
+  return { ...nameField(name), ...descriptionField(target?.node, name), ...collector.result() }
 }
 
 /** @throws `bad-dockerfile` */
 export function listTargets(text: string): readonly Target[] {
   const { stages } = readStages(parseDockerfile(text))
   return stages.map(({ from }, index) => ({
-    ...named(from.instruction.name),
+    ...nameField(from.instruction.name),
     ...(index === stages.length - 1 ? { default: true } : {}),
-    ...described(from.node, from.instruction.name),
+    ...descriptionField(from.node, from.instruction.name),
     base: from.instruction.image,
     ...(from.instruction.platform === undefined ? {} : { platform: from.instruction.platform }),
     location: locationOf(from.node),
@@ -114,8 +114,8 @@ class OutlineCollector {
     const escape = this.#escape
     const { image, platform = '' } = from.instruction
     const globals = this.#globals.args.globals()
-    const noting = watched(globals, (name, value) => value !== undefined && this.#usedGlobals.add(name))
-    for (const word of [image, platform]) expandWord(word, noting, escape)
+    const trackedGlobals = watched(globals, (name, value) => value !== undefined && this.#usedGlobals.add(name))
+    for (const word of [image, platform]) expandWord(word, trackedGlobals, escape)
     const args = this.#globals.args.forStage(base?.args)
     const begun = beginStage(base?.stage ?? { config: {}, author: '' }, args.budget)
     let { stage } = begun
@@ -144,7 +144,7 @@ class OutlineCollector {
   #addArgument(name: string, value: string | undefined, node: DockerfileNode): void {
     const { budget } = this.#globals.args
     budget.work(node.comments.length * STEPS.character)
-    const argument = { name, ...valued(value), ...described(node, name), location: this.#locationOf(node) }
+    const argument = { name, ...valueField(value), ...descriptionField(node, name), location: this.#locationOf(node) }
     budget.keep((value?.length ?? 0) + (argument.description?.length ?? 0))
     this.#args.set(name, argument)
   }
@@ -177,16 +177,19 @@ function lineOf({ location }: { readonly location: SourceLocation }): number {
   return location.ranges[0]?.start.line ?? 0
 }
 
-function named(name: string | undefined): { readonly name?: string } {
+function nameField(name: string | undefined): { readonly name?: string } {
   return name === undefined ? {} : { name }
 }
 
-function valued(value: string | undefined): { readonly value?: string } {
+function valueField(value: string | undefined): { readonly value?: string } {
   return value === undefined || value === '' ? {} : { value }
 }
 
 /** From a comment before the instruction: "# NAME what it is". */
-function described(node: DockerfileNode | undefined, name: string | undefined): { readonly description?: string } {
+function descriptionField(
+  node: DockerfileNode | undefined,
+  name: string | undefined,
+): { readonly description?: string } {
   const comment =
     name === undefined ? undefined : node?.comments.find(each => each.startsWith(name) && each[name.length] === ' ')
   return comment === undefined ? {} : { description: comment.slice((name ?? '').length + 1) }

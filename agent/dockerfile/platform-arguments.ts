@@ -9,7 +9,7 @@ export interface BuildTarget {
 
 /** Variables that BuildKit defines for FROM, and for stages that declare them. */
 export function platformArguments({ buildPlatform, targetPlatform, stage }: BuildTarget): ReadonlyMap<string, string> {
-  const of = (side: string, platform: string): readonly (readonly [string, string])[] => {
+  const argumentsFor = (side: string, platform: string): readonly (readonly [string, string])[] => {
     const [os = 'linux', architecture = '', variant = ''] = platform.split('/')
     return [
       [`${side}PLATFORM`, platform],
@@ -19,5 +19,9 @@ export function platformArguments({ buildPlatform, targetPlatform, stage }: Buil
       [`${side}VARIANT`, variant],
     ]
   }
-  return new Map([...of('BUILD', buildPlatform), ...of('TARGET', targetPlatform), ['TARGETSTAGE', stage || 'default']])
+  return new Map([
+    ...argumentsFor('BUILD', buildPlatform),
+    ...argumentsFor('TARGET', targetPlatform),
+    ['TARGETSTAGE', stage || 'default'],
+  ])
 }

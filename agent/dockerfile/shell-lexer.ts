@@ -63,7 +63,7 @@ export class ShellLexer {
     const { escape, ignoresQuotes = false, keepsQuoting = false, splits = false } = this.#mode
     let text = ''
     for (let start = this.#at, char = this.#next(); char !== end; start = this.#at, char = this.#next()) {
-      if (char === '') throw this.#bad(`unexpected end of statement while looking for matching ${end}`)
+      if (char === '') throw this.#substitutionError(`unexpected end of statement while looking for matching ${end}`)
       const isQuote = !ignoresQuotes && (char === "'" || char === '"')
       const isQuoting = isQuote || char === escape
       let part: string
@@ -103,7 +103,8 @@ export class ShellLexer {
 
   #singleQuoted(): string {
     const inside = this.#take(/[^']*/y)
-    if (this.#next() === '') throw this.#bad('unexpected end of statement while looking for matching single-quote')
+    if (this.#next() === '')
+      throw this.#substitutionError('unexpected end of statement while looking for matching single-quote')
     return inside
   }
 
@@ -111,7 +112,8 @@ export class ShellLexer {
     const { escape } = this.#mode
     let inside = ''
     for (let char = this.#next(); char !== '"'; char = this.#next()) {
-      if (char === '') throw this.#bad('unexpected end of statement while looking for matching double-quote')
+      if (char === '')
+        throw this.#substitutionError('unexpected end of statement while looking for matching double-quote')
       if (char !== escape) {
         inside = joined(inside, char === '$' ? this.#dollar() : char + this.#take(PLAIN))
         continue
@@ -137,13 +139,13 @@ export class ShellLexer {
 
   #braces(): string {
     this.#at++
-    if (this.#peek() === '') throw this.#bad("syntax error: missing '}'")
-    if ('{}:'.includes(this.#peek())) throw this.#bad('syntax error: bad substitution')
+    if (this.#peek() === '') throw this.#substitutionError("syntax error: missing '}'")
+    if ('{}:'.includes(this.#peek())) throw this.#substitutionError('syntax error: bad substitution')
     const name = this.#take(NAME)
     const operator = this.#take(/\/\/|:?./suy)
     if (operator === '}') return this.#variables?.get(name) ?? ''
     if (!/^(:?[-+?]|#|%|\/\/?)$/.test(operator))
-      throw this.#bad(
+      throw this.#substitutionError(
         operator === '' ? "syntax error: missing '}'" : `unsupported modifier (${operator}) in substitution`,
       )
     const pattern = operator.startsWith('/') ? this.#inner('/', true) : ''
@@ -159,7 +161,7 @@ export class ShellLexer {
       return this.#until(end, keepsEscapes)
     } catch (error) {
       if (this.#peek() !== '' || !(error instanceof ShoalError) || error.code !== 'bad-substitution') throw error
-      throw this.#bad(end === '}' ? "syntax error: missing '}'" : "syntax error: missing '/' in ${}")
+      throw this.#substitutionError(end === '}' ? "syntax error: missing '}'" : "syntax error: missing '/' in ${}")
     } finally {
       this.#depth--
     }
@@ -174,7 +176,9 @@ export class ShellLexer {
         return isMissing ? '' : word
       case '?':
         if (!isMissing) return value
-        throw this.#bad(`${name}: ${word || `is not allowed to be ${value === undefined ? 'unset' : 'empty'}`}`)
+        throw this.#substitutionError(
+          `${name}: ${word || `is not allowed to be ${value === undefined ? 'unset' : 'empty'}`}`,
+        )
       case '/': {
         const isAll = operator === '//'
         return this.#pattern(pattern).replace(
@@ -192,7 +196,9 @@ export class ShellLexer {
   }
 
   #pattern(text: string): ShellPattern {
-    return new ShellPattern(text, this.#budget, why => this.#bad(`invalid pattern (${text}) in substitution: ${why}`))
+    return new ShellPattern(text, this.#budget, why =>
+      this.#substitutionError(`invalid pattern (${text}) in substitution: ${why}`),
+    )
   }
 
   /** In ${x//p/y}, BuildKit treats y as a Go regexp template: $0 is the match, and other names are empty. */
@@ -206,7 +212,7 @@ export class ShellLexer {
     })
   }
 
-  #bad(reason: string): ShoalError {
+  #substitutionError(reason: string): ShoalError {
     const message = `failed to process ${JSON.stringify(this.#text)}: ${reason}`
     return new ShoalError('invalid-argument', 'bad-substitution', message)
   }

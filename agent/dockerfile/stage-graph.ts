@@ -36,7 +36,7 @@ export function reachableStages(
 ): ReadonlySet<number> {
   const names = byName(stages)
   const found = new Set([wanted])
-  const asBase = new Set<number>()
+  const visitedBases = new Set<number>()
   const add = (sources: readonly string[]): void => {
     for (const source of sources) found.add(indexIn(names, source) ?? wanted)
   }
@@ -44,8 +44,8 @@ export function reachableStages(
   for (const index of found) {
     for (const { instruction } of stages[index]?.instructions ?? []) add(sourcesOf(instruction))
     const base = bases[index]
-    if (base === undefined || asBase.has(base)) continue
-    asBase.add(base)
+    if (base === undefined || visitedBases.has(base)) continue
+    visitedBases.add(base)
     found.add(base)
     for (const { instruction } of stages[base]?.instructions ?? [])
       if (instruction.kind === 'onbuild') add(sourcesOfTrigger(instruction.trigger))

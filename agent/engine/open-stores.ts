@@ -145,7 +145,7 @@ function createVolumes(
     clock,
     random,
     usersOf,
-    resolveBind: source => binds.ownFolder(source) ?? source,
+    resolveBind: source => binds.redirectedFolder(source) ?? source,
     managedPlugins: plugins.enabled,
     pluginFolders: options.pluginFolders,
     pluginWaitMs: options.pluginWaitMs,

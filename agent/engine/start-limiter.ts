@@ -7,7 +7,7 @@ const AT_ONCE = Math.max(8, 2 * availableParallelism())
 /**
  * Work that takes longer stops counting towards the limit: it is waiting for something external, such as a file server.
  */
-const TURN_MS = 5_000
+const SLOW_WORK_MS = 5_000
 
 /**
  * Limits how many containers start or end at once. Hundreds at once would block the processor and the event loop for
@@ -41,6 +41,6 @@ export class StartLimiter {
     const ended = new AbortController()
     const end = (): void => ended.abort(new Error('the work has ended'))
     work.then(end, end)
-    await this.#clock.sleep(TURN_MS, ended.signal).catch(() => undefined)
+    await this.#clock.sleep(SLOW_WORK_MS, ended.signal).catch(() => undefined)
   }
 }

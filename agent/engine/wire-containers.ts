@@ -209,10 +209,10 @@ function createLifecycle(
       deps.dockerFiles.remove(container.id)
       tasks.run('note the use of an image', () => images.marks.touch(container.record.imageId))
       // A forced removal may already have deleted the container's images.
-      const left = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)
-      if (left.length > 0)
+      const deletedImages = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)
+      if (deletedImages.length > 0)
         tasks.run('drop layers', async () => {
-          await images.dropLayers(left.flatMap(({ diffIds }) => diffIds))
+          await images.dropLayers(deletedImages.flatMap(({ diffIds }) => diffIds))
         })
     },
   })

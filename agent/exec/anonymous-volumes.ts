@@ -7,27 +7,31 @@ import type { Task } from '../../src/api/generated/objects.ts'
  * parent.
  */
 export function anonymousVolumeWarning(task: Task, { Mounts }: ContainerInspectResponse): string | undefined {
-  const requested = (task.spec?.container?.mounts ?? []).map(mount => ({ ...mount, target: clean(mount.target) }))
+  const requested = (task.spec?.container?.mounts ?? []).map(mount => ({
+    ...mount,
+    target: normalizePath(mount.target),
+  }))
   const persistent = requested.filter(({ type, source, readOnly }) => type !== 'tmpfs' && source !== '' && !readOnly)
   if (requested.some(({ target }) => target.includes('{{'))) return undefined
   for (const { Type, Destination = '' } of Mounts ?? []) {
-    const path = clean(Destination)
+    const path = normalizePath(Destination)
     if (Type !== 'volume' || requested.some(({ target }) => target === path)) continue
     // A bind mount inside a volume is usually a configuration file.
-    const near = persistent.find(
+    const misplacedMount = persistent.find(
       ({ type, target }) => isBelow(path, target) || (type !== 'bind' && isBelow(target, path)),
     )
-    if (near === undefined) continue
-    const lost = isBelow(path, near.target) ? 'there' : `there, outside ${near.target},`
+    if (misplacedMount === undefined) continue
+    const lost = isBelow(path, misplacedMount.target) ? 'there' : `there, outside ${misplacedMount.target},`
     return (
-      `the image declares an anonymous volume at ${path}: what is written ${lost} does not reach ${near.source}, ` +
+      `the image declares an anonymous volume at ${path}: ` +
+      `what is written ${lost} does not reach ${misplacedMount.source}, ` +
       `and is deleted with the task; mount a named volume at ${path}`
     )
   }
   return undefined
 }
 
-function clean(path: string): string {
+function normalizePath(path: string): string {
   const parts = path.split('/').filter(part => part !== '' && part !== '.')
   return `/${parts.join('/')}`
 }

@@ -51,25 +51,30 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
   const table =
     joined.find(({ ingress }) => ingress) ?? (isComposeService(task.serviceAnnotations) ? joined[0] : undefined)
   // Take the address from the task, because the table may get the task's endpoint later.
-  const own = task.networks.find(({ networkId }) => networkId === table?.networkId)
+  const attachment = task.networks.find(({ networkId }) => networkId === table?.networkId)
   const service = table?.services.find(({ serviceId }) => serviceId === task.serviceId)
-  if (table === undefined || own === undefined || service === undefined || listenTimeoutMs === 0) return []
+  if (table === undefined || attachment === undefined || service === undefined || listenTimeoutMs === 0) return []
   const accepts = (address: string, port: number): Promise<boolean> =>
     probe.accepts(table.networkId, address, port, signal)
-  const others = (): readonly NetworkEndpoint[] =>
+  const otherReadyTasks = (): readonly NetworkEndpoint[] =>
     wait
       .tables()
       .find(({ networkId }) => networkId === table.networkId)
       ?.endpoints.filter(each => each.ready && each.serviceId === task.serviceId && each.taskId !== task.id) ?? []
-  const address = withoutMask(own.addresses[0] ?? own.address6 ?? '')
-  if (others().length === 0 && service.holdUntilMs !== undefined) {
-    const isOver = async (): Promise<boolean> =>
+  const address = withoutMask(attachment.addresses[0] ?? attachment.address6 ?? '')
+  if (otherReadyTasks().length === 0 && service.holdUntilMs !== undefined) {
+    const isListeningOrExited = async (): Promise<boolean> =>
       (await filterAsync(portsOf(service, task), port => accepts(address, port))).length > 0 ||
       !(await wait.isRunning())
-    await poll(isOver, { clock, signal, intervalMs: HELD_INTERVAL_MS, timeoutMs: Math.min(HOLD_MS, listenTimeoutMs) })
+    await poll(isListeningOrExited, {
+      clock,
+      signal,
+      intervalMs: HELD_INTERVAL_MS,
+      timeoutMs: Math.min(HOLD_MS, listenTimeoutMs),
+    })
     return []
   }
-  const probed = others()
+  const probed = otherReadyTasks()
     .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
     .slice(0, PROBED_TASKS_MAX)
   const declared = table.ingress ? portsOf(service, task) : exposedPorts(wait)
@@ -80,10 +85,10 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
   const beganMs = clock.monotonicMs()
   for (let closed = awaited; ;) {
     closed = await filterAsync(closed, async port => !(await accepts(address, port)))
-    if (closed.length === 0 || others().length === 0 || !(await wait.isRunning())) return []
+    if (closed.length === 0 || otherReadyTasks().length === 0 || !(await wait.isRunning())) return []
     const waitedMs = clock.monotonicMs() - beganMs
     if (waitedMs >= listenTimeoutMs) {
-      const replaces = task.restart?.byUpdate === true || others().some(other => isPredecessor(other, task))
+      const replaces = task.restart?.byUpdate === true || otherReadyTasks().some(other => isPredecessor(other, task))
       // A new version is free to give up a port that it has not declared.
       return replaces && closed.length === awaited.length ? closed.filter(port => declared.includes(port)) : []
     }

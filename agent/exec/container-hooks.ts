@@ -46,11 +46,11 @@ async function outputOf(execs: Execs, id: string, signal: AbortSignal): Promise<
   const attachment = await execs.start(id, { detach: false, tty: false })
   if (attachment === undefined) return ''
   const { stream } = attachment
-  const leave = (): void => {
+  const closeStream = (): void => {
     stream.destroy()
   }
-  signal.addEventListener('abort', leave, { once: true })
-  if (signal.aborted) leave()
+  signal.addEventListener('abort', closeStream, { once: true })
+  if (signal.aborted) closeStream()
   const decoder = new TextDecoder()
   let text = ''
   try {
@@ -60,7 +60,7 @@ async function outputOf(execs: Execs, id: string, signal: AbortSignal): Promise<
     signal.throwIfAborted()
     throw error
   } finally {
-    signal.removeEventListener('abort', leave)
+    signal.removeEventListener('abort', closeStream)
     stream.destroy()
   }
   signal.throwIfAborted()

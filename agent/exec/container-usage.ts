@@ -11,9 +11,9 @@ export interface ContainerUsage {
 export async function containerUsage(containers: Containers, containerId: string): Promise<ContainerUsage | undefined> {
   for await (const sample of containers.stats(containerId, { stream: false, oneShot: true })) {
     const { cpu_stats: cpu, memory_stats: memory } = sample as ContainerStatsResponse
-    const files = memory?.stats?.['total_inactive_file'] ?? memory?.stats?.['inactive_file'] ?? 0
+    const pageCacheBytes = memory?.stats?.['total_inactive_file'] ?? memory?.stats?.['inactive_file'] ?? 0
     const cpuUs = Math.round((cpu?.cpu_usage?.total_usage ?? 0) / 1_000)
-    return cpuUs === 0 ? undefined : { cpuUs, memoryBytes: Math.max(0, (memory?.usage ?? 0) - files) }
+    return cpuUs === 0 ? undefined : { cpuUs, memoryBytes: Math.max(0, (memory?.usage ?? 0) - pageCacheBytes) }
   }
   return undefined
 }

@@ -19,7 +19,7 @@ const SAMPLE_MS = 2_000
 /** A server that has done no work for this long is not initialising. */
 const IDLE_MS = 60_000
 /** I/O bytes per sample from which a server counts as busy: more than serving and logging a health check takes. */
-const BUSY = { disk: 2 ** 19, all: 2 ** 23 }
+const BUSY_BYTES = { disk: 2 ** 19, all: 2 ** 23 }
 /** The official images' script, which creates the data with a temporary server and then becomes the real one. */
 const SETUP_SCRIPT = /^\S*sh \S*docker-entrypoint\.sh /
 
@@ -53,26 +53,27 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
   const mayFail = task.restart?.byUpdate === true || THROWAWAY_LABEL in (task.serviceAnnotations?.labels ?? {})
   const beganMs = clock.monotonicMs()
   const listenLimitMs = task.restart === undefined ? Infinity : updateLabelsOf(task.serviceAnnotations).listenTimeoutMs
-  let [sampledMs, busyMs] = [beganMs, beganMs]
+  let [lastSampleAtMs, lastBusyAtMs] = [beganMs, beganMs]
   let sample: Activity = new Map()
   for (; ; await clock.sleep(POLL_MS, signal)) {
     const container = await start.inspect()
     const [verdict, hasCheck, nowMs] = [verdictOf(container), hasHealthCheck(container.Config), clock.monotonicMs()]
     if (verdict === 'ended') return verdict
-    const isSampleDue = nowMs - sampledMs >= SAMPLE_MS
+    const isSampleDue = nowMs - lastSampleAtMs >= SAMPLE_MS
     if (hasCheck && verdict !== 'healthy' && !isSampleDue) continue
     const listens = (await start.listeners(container.State?.Pid ?? 0)).some(each => !/^(127\.|\[::1\])/.test(each))
     // A database may be set up to serve only a Unix socket.
-    const isWaitOver = listens || nowMs - busyMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs
+    const isWaitOver = listens || nowMs - lastBusyAtMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs
     const seemsReady = hasCheck ? verdict === 'healthy' : isWaitOver
     if (seemsReady && (listens || !(await isInSetup(start, container)))) return 'healthy'
     if (!isSampleDue) continue
     const before = sample
     sample = await start.readActivity(container.Id ?? '')
-    sampledMs = nowMs
-    if (hasWorked(before, sample, listens)) busyMs = nowMs
+    lastSampleAtMs = nowMs
+    if (wasBusy(before, sample, listens)) lastBusyAtMs = nowMs
     // A data import may be idle while it waits for something else. Common images open their port only after it.
-    const isInitializing = nowMs - busyMs < IDLE_MS || (!listens && (!mayFail || serverIn(container) !== undefined))
+    const isInitializing =
+      nowMs - lastBusyAtMs < IDLE_MS || (!listens && (!mayFail || serverIn(container) !== undefined))
     if (!isInitializing && verdict === 'unhealthy' && mayFail) return verdict
     await start.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
   }
@@ -91,8 +92,8 @@ async function isInSetup(
  * Compares only processes that are in both samples, which excludes health checks. A parent's counters include its
  * exited children.
  */
-function hasWorked(before: Activity, now: Activity, listens: boolean): boolean {
-  const grown = (kind: keyof typeof BUSY): number =>
+function wasBusy(before: Activity, now: Activity, listens: boolean): boolean {
+  const grown = (kind: keyof typeof BUSY_BYTES): number =>
     [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)
-  return grown('all') >= BUSY.all || grown('disk') >= (listens ? BUSY.disk : 1)
+  return grown('all') >= BUSY_BYTES.all || grown('disk') >= (listens ? BUSY_BYTES.disk : 1)
 }

@@ -6,7 +6,7 @@ import type { HostSettings } from '../../src/api/generated/specs.ts'
 /** The Docker CLI turns this option into two lists of paths, which are all that the engine supports. */
 const SYSTEM_PATHS = 'systempaths=unconfined'
 /** Settings that are not part of HostConfig, or that are merged with other settings of the service. */
-const ELSEWHERE: ReadonlySet<keyof ServiceHostConfig> = new Set([
+const HANDLED_ELSEWHERE: ReadonlySet<keyof ServiceHostConfig> = new Set([
   'Aliases',
   'Domainname',
   'ExposedPorts',
@@ -19,11 +19,11 @@ const ELSEWHERE: ReadonlySet<keyof ServiceHostConfig> = new Set([
 /** HostConfig settings that `docker run` has and Docker's services lack. */
 export function plainHostConfig(settings: HostSettings | undefined): HostConfig {
   if (settings === undefined) return {}
-  const own = Object.entries(hostSettingsToJson(settings)).filter(
-    ([name]) => !ELSEWHERE.has(name as keyof ServiceHostConfig),
+  const passedThrough = Object.entries(hostSettingsToJson(settings)).filter(
+    ([name]) => !HANDLED_ELSEWHERE.has(name as keyof ServiceHostConfig),
   )
   const paths = settings.securityOpt.includes(SYSTEM_PATHS) ? { MaskedPaths: [], ReadonlyPaths: [] } : {}
-  return { ...Object.fromEntries(own), ...paths }
+  return { ...Object.fromEntries(passedThrough), ...paths }
 }
 
 export function engineSecurityOptions(settings: HostSettings | undefined): readonly string[] {

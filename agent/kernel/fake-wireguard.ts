@@ -1,7 +1,7 @@
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Links } from './links.ts'
 import type { NetnsPath } from './netns.ts'
-import type { LivePeer, WireGuard, WireGuardPeer, WireGuardSettings } from './wireguard.ts'
+import type { DesiredPeer, WireGuard, WireGuardPeer, WireGuardSettings } from './wireguard.ts'
 
 /** Records the configuration of devices. Tests set the handshakes. */
 export class FakeWireGuard implements WireGuard {
@@ -10,7 +10,7 @@ export class FakeWireGuard implements WireGuard {
   /** UDP ports that other programs use. */
   readonly takenPorts = new Set<number>()
   /** Device -> peers by public key. */
-  readonly devices = new Map<string, Map<string, LivePeer>>()
+  readonly devices = new Map<string, Map<string, DesiredPeer>>()
   /** Public key of a peer -> time of its last handshake. */
   readonly handshakes = new Map<string, number>()
   readonly #links: Pick<Links, 'apply' | 'remove'>

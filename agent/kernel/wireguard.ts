@@ -27,9 +27,9 @@ export interface WireGuardSettings {
   readonly peers: readonly PeerSettings[]
 }
 
-export type PeerSettings = LivePeer | { readonly publicKey: string; readonly isRemoved: true }
+export type PeerSettings = DesiredPeer | { readonly publicKey: string; readonly isRemoved: true }
 
-export interface LivePeer {
+export interface DesiredPeer {
   readonly publicKey: string
   /** Initial endpoint; WireGuard then follows the source of the peer's packets. */
   readonly endpoint: { readonly ip: string; readonly port: number }

@@ -38,7 +38,7 @@ export class ContainerConnections {
     const {
       container: { id },
     } = await this.#deps.containers().find(containerRef)
-    await this.#containerLocks.run(id, () => this.#connectNow(ref, id, settings))
+    await this.#containerLocks.run(id, () => this.#connectLocked(ref, id, settings))
   }
 
   /** @param force disconnects an endpoint whose container no longer exists, too */
@@ -48,7 +48,7 @@ export class ContainerConnections {
     const {
       container: { id },
     } = await this.#findMember(network.id, containerRef, force)
-    await this.#containerLocks.run(id, () => this.#disconnectNow(network, id, force))
+    await this.#containerLocks.run(id, () => this.#disconnectLocked(network, id, force))
   }
 
   /** Writes a running container's hosts file again, after a container that it links to has got a new address. */
@@ -78,13 +78,13 @@ export class ContainerConnections {
       await this.#deps.containers().endpointsChanged(container.id, container, sandbox)
     }
     for (const network of wanted.filter(each => !actual.some(endpoint => endpoint.networkId === each.id))) {
-      const disconnected = this.#without(container, network)
+      const disconnected = this.#withoutNetwork(container, network)
       const sandbox = await changes.run(() => attachments.finishDisconnect(disconnected, network.id))
       await this.#deps.containers().endpointsChanged(container.id, disconnected, sandbox)
     }
   }
 
-  async #connectNow(ref: string, containerId: string, settings: EndpointSettings): Promise<void> {
+  async #connectLocked(ref: string, containerId: string, settings: EndpointSettings): Promise<void> {
     const { container, isRunning } = await this.#deps.containers().find(containerId)
     const found = await this.#deps.wanted.find(ref)
     checkConnectable(container, found)
@@ -112,7 +112,7 @@ export class ContainerConnections {
     }
   }
 
-  async #disconnectNow(
+  async #disconnectLocked(
     network: { readonly id: string; readonly name: string; readonly type: string },
     containerId: string,
     force: boolean,
@@ -125,7 +125,7 @@ export class ContainerConnections {
         'host-network',
         'cannot disconnect container from host network - container was created in host network mode',
       )
-    const disconnected = this.#without(container, network)
+    const disconnected = this.#withoutNetwork(container, network)
     const isMember = this.#isMember(container, network)
     if (
       !isMember &&
@@ -167,7 +167,7 @@ export class ContainerConnections {
   }
 
   /** The container as it is after leaving the network. */
-  #without(container: NetworkedContainer, network: Identified): NetworkedContainer {
+  #withoutNetwork(container: NetworkedContainer, network: Identified): NetworkedContainer {
     const endpoints = Object.fromEntries(Object.entries(container.endpoints).filter(([ref]) => !isExact(ref, network)))
     return {
       ...container,

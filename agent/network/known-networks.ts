@@ -52,8 +52,8 @@ export class KnownNetworks {
   /** Networks whose name is the reference or whose id begins with it. */
   matching(ref: string): readonly KnownNetwork[] {
     // An overlay that was removed from the cluster can only be found by id (D-840).
-    const leaving = this.#overlays.get(ref)
-    return leaving === undefined ? matching(ref, this.all()) : [fromOverlay(leaving)]
+    const overlay = this.#overlays.get(ref)
+    return overlay === undefined ? matching(ref, this.all()) : [fromOverlay(overlay)]
   }
 }
 

@@ -21,8 +21,8 @@ export class OwnNetworks {
 
   /** Applied revision, by network id. After a restart it is 0 until the next table arrives. */
   revisions(): ReadonlyMap<string, number> {
-    const own = this.#registry.records().filter(record => record.isOfCluster === true)
-    return new Map(own.map(({ id }) => [id, this.#revisions.get(id) ?? 0]))
+    const clusterRecords = this.#registry.records().filter(record => record.isOfCluster === true)
+    return new Map(clusterRecords.map(({ id }) => [id, this.#revisions.get(id) ?? 0]))
   }
 
   /**

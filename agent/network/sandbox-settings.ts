@@ -62,13 +62,13 @@ export class SandboxSettings {
   /** Settings for a container in the host's network namespace. */
   ofHost(container: NetworkedContainer): ContainerSandbox {
     const host = this.#deps.hostResolver()
-    const hasOwn = container.dns.length + container.dnsSearch.length + container.dnsOptions.length > 0
+    const hasCustomDns = container.dns.length + container.dnsSearch.length + container.dnsOptions.length > 0
     const extra = container.extraHosts.flatMap(each => extraHostLines(each, this.#hostGateways()))
     return {
       endpoints: { host: this.#bareEndpoint('host') },
       ports: {},
       hosts: this.#deps.hostHosts() + extra.map(line => `${line}\n`).join(''),
-      resolvConf: resolvConf(hasOwn ? container : { ...container, dns: host.nameservers }, host, {
+      resolvConf: resolvConf(hasCustomDns ? container : { ...container, dns: host.nameservers }, host, {
         isEmbedded: false,
         hasNames: false,
         hasIpv6: true,
@@ -116,8 +116,8 @@ export class SandboxSettings {
   #hostGateways(): readonly string[] {
     if (this.#deps.hostGateways.length > 0) return this.#deps.hostGateways
     const bridge = this.#deps.registry.byName('bridge')?.bridge
-    const own = [bridge?.gateway ?? '', bridge?.ipv6?.gateway ?? ''].filter(ip => ip !== '')
-    return own.length > 0 ? own : ['127.0.0.1']
+    const bridgeGateways = [bridge?.gateway ?? '', bridge?.ipv6?.gateway ?? ''].filter(ip => ip !== '')
+    return bridgeGateways.length > 0 ? bridgeGateways : ['127.0.0.1']
   }
 
   /** Links on the default bridge are lines of the hosts file, because that network has no resolver. */

@@ -25,8 +25,9 @@ export class WantedNetworks {
    */
   async choose(container: NetworkedContainer): Promise<NetworkedContainer> {
     const named = await this.named(container)
-    const isOfMode = Object.keys(named.endpoints).length === 0 || Object.hasOwn(named.endpoints, modeNetwork(named))
-    return { ...named, hasLeftMode: networkRefs(named).length > 0 && !isOfMode }
+    const joinsModeNetwork =
+      Object.keys(named.endpoints).length === 0 || Object.hasOwn(named.endpoints, modeNetwork(named))
+    return { ...named, hasLeftMode: networkRefs(named).length > 0 && !joinsModeNetwork }
   }
 
   /**
@@ -34,9 +35,9 @@ export class WantedNetworks {
    * @throws as find()
    */
   async named(container: NetworkedContainer): Promise<NetworkedContainer> {
-    const ofMode = networkRefs({ ...container, endpoints: {} })[0]
-    if (ofMode === undefined && container.hasLeftMode !== true) return container
-    const main = ofMode === undefined ? undefined : await this.find(ofMode)
+    const modeRef = networkRefs({ ...container, endpoints: {} })[0]
+    if (modeRef === undefined && container.hasLeftMode !== true) return container
+    const main = modeRef === undefined ? undefined : await this.find(modeRef)
     const mode = main === undefined || isExact(modeNetwork(container), main) ? container.mode : main.id
     const endpoints: Record<string, EndpointSettings> = {}
     for (const [ref, settings] of Object.entries(container.endpoints)) {
@@ -67,12 +68,12 @@ export class WantedNetworks {
   }
 
   /** If the managers are unreachable, references to local networks still resolve. */
-  async #askCluster(ref: string, isKnown: boolean): Promise<Identified | undefined> {
+  async #askCluster(ref: string, hasLocalMatch: boolean): Promise<Identified | undefined> {
     try {
       return await this.#cluster?.find(ref)
     } catch (error) {
       const isUnreachable = error instanceof ShoalError && ['unavailable', 'deadline-exceeded'].includes(error.kind)
-      if (isKnown && isUnreachable) return undefined
+      if (hasLocalMatch && isUnreachable) return undefined
       throw error
     }
   }

@@ -41,7 +41,7 @@ export class NodePort {
       return offer === undefined ? null : Buffer.from(offer.key)
     },
   })
-  #open: { readonly address: string; readonly server: Promise<Server | undefined> } | undefined
+  #listener: { readonly address: string; readonly server: Promise<Server | undefined> } | undefined
 
   /** @param dataAddress the address that other nodes send data to */
   constructor(dataAddress: () => string) {
@@ -67,12 +67,12 @@ export class NodePort {
     }
     this.#offers.set(id, offer)
     const address = this.#dataAddress()
-    if (this.#open?.address !== address) this.#close()
-    const open = (this.#open ??= { address, server: this.#listen(address) })
+    if (this.#listener?.address !== address) this.#close()
+    const listener = (this.#listener ??= { address, server: this.#listen(address) })
     return {
-      place: open.server.then(server => {
+      place: listener.server.then(server => {
         // The next offer tries again.
-        if (server === undefined && this.#open === open) this.#open = undefined
+        if (server === undefined && this.#listener === listener) this.#listener = undefined
         const bound = server?.address() as AddressInfo | null | undefined
         return bound ? { address, port: bound.port } : undefined
       }),
@@ -90,8 +90,8 @@ export class NodePort {
   }
 
   #close(): void {
-    void this.#open?.server.then(server => server?.close())
-    this.#open = undefined
+    void this.#listener?.server.then(server => server?.close())
+    this.#listener = undefined
   }
 
   async #listen(address: string): Promise<Server | undefined> {

@@ -54,7 +54,7 @@ export function readAutoscaleLabels(spec: ServiceSpec | undefined): AutoscaleSet
   const most = countLabel(labels, boundLabelName(labels, 'maximum', 'max'), least)
   if (most === undefined) throw invalidSpec('label swarm.autoscaler needs the label swarm.autoscaler.maximum beside it')
   const [memoryPercent, query] = [countLabel(labels, 'swarm.autoscaler.memory', 1), queryOf(labels)]
-  if (memoryPercent !== undefined && baseOf(spec).memoryBytes === undefined)
+  if (memoryPercent !== undefined && usageBaseOf(spec).memoryBytes === undefined)
     throw invalidSpec('label swarm.autoscaler.memory is a percentage of the memory limit or reservation: set one')
   const hasOtherMetric = memoryPercent !== undefined || query !== undefined
   return {
@@ -75,7 +75,7 @@ export function tryAutoscaleLabels(spec: ServiceSpec | undefined): AutoscaleSett
 }
 
 /** The value that percentages refer to: the limit, else the reservation, else one core. */
-export function baseOf(spec: ServiceSpec | undefined): {
+export function usageBaseOf(spec: ServiceSpec | undefined): {
   readonly cores: number
   readonly memoryBytes: number | undefined
 } {

@@ -26,13 +26,13 @@ const WARM_UP_MS = 60_000
 const CLOCK_ERROR_MS = 60_000
 
 /** State of one service during this leadership. */
-interface Watched {
+interface WatchedService {
   readonly sinceMs: number
   readonly dueAtMs: number
   readonly wishes: readonly Wish[]
 }
 
-export interface AutoscalerComponents {
+export interface AutoscalerDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
@@ -46,11 +46,11 @@ export interface AutoscalerComponents {
  */
 export class Autoscaler implements AsyncDisposable {
   readonly usages = new TaskUsages()
-  readonly #deps: AutoscalerComponents
+  readonly #deps: AutoscalerDeps
   readonly #group: TaskGroup
-  #watched: ReadonlyMap<string, Watched> = new Map()
+  #watched: ReadonlyMap<string, WatchedService> = new Map()
 
-  constructor(components: AutoscalerComponents) {
+  constructor(components: AutoscalerDeps) {
     this.#deps = components
     this.#group = new TaskGroup(components.logger)
   }
@@ -82,8 +82,8 @@ export class Autoscaler implements AsyncDisposable {
   async #scaleDueServices(signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#deps
     const nowMs = clock.nowMs()
-    const due: (readonly [Service, AutoscaleSettings, Watched])[] = []
-    const watched = new Map<string, Watched>()
+    const due: (readonly [Service, AutoscaleSettings, WatchedService])[] = []
+    const watched = new Map<string, WatchedService>()
     for (const service of store.view().list('service')) {
       const settings = tryAutoscaleLabels(service.spec)
       if (settings === undefined || typeof settings === 'string') continue
@@ -101,8 +101,8 @@ export class Autoscaler implements AsyncDisposable {
   }
 
   async #scaleService(
-    watched: Map<string, Watched>,
-    [service, settings, known]: readonly [Service, AutoscaleSettings, Watched],
+    watched: Map<string, WatchedService>,
+    [service, settings, known]: readonly [Service, AutoscaleSettings, WatchedService],
     signal: AbortSignal,
   ): Promise<void> {
     const { store, clock, logger } = this.#deps
@@ -120,7 +120,7 @@ export class Autoscaler implements AsyncDisposable {
       changedAtMs: status.changedAtMs > nowMs + CLOCK_ERROR_MS ? 0 : status.changedAtMs,
       watchedSinceMs: known.sinceMs,
       wishes: known.wishes,
-      isFull: isWaitingForNode(view, service.id),
+      isWaitingForCapacity: isWaitingForNode(view, service.id),
     })
     const wishes = [...known.wishes, { atMs: nowMs, replicas: outcome.wish }]
     watched.set(service.id, {
@@ -155,10 +155,16 @@ export class Autoscaler implements AsyncDisposable {
     const tasks = store.view().tasksOfService(service.id)
     const { usages } = this
     const isEarly = clock.nowMs() - Math.max(sinceMs, service.autoscale?.changedAtMs ?? 0) < WARM_UP_MS
-    const own = readUsages(service, tasks, { usages, settings, replicas, isEarly, nowMs: clock.monotonicMs() })
-    if (settings.query === undefined) return own
+    const usageReadings = readUsages(service, tasks, {
+      usages,
+      settings,
+      replicas,
+      isEarly,
+      nowMs: clock.monotonicMs(),
+    })
+    if (settings.query === undefined) return usageReadings
     const { url, text, perReplica } = settings.query
-    return [...own, readQuery(await this.#query(url, text, signal), perReplica, replicas)]
+    return [...usageReadings, readQuery(await this.#query(url, text, signal), perReplica, replicas)]
   }
 
   async #query(url: string, text: string, signal: AbortSignal): Promise<number | string> {

@@ -26,7 +26,7 @@ const calm = (replicas: number, ...wanted: readonly (number | undefined)[]): Sca
   changedAtMs: 0,
   watchedSinceMs: 0,
   wishes: [],
-  isFull: false,
+  isWaitingForCapacity: false,
 })
 const decide = (situation: ScalingInput): number => decideReplicas(situation).replicas
 
@@ -47,7 +47,7 @@ test('a missing metric prevents scaling down, but not scaling up by other metric
 test('scaling up waits for the last change and for room, scaling down for a whole quiet cool-down', () => {
   const justChanged = { changedAtMs: 1_000_000 - 20_000 }
   assert.equal(decide({ ...calm(4, 6), ...justChanged }), 4)
-  assert.equal(decide({ ...calm(4, 6), isFull: true }), 4)
+  assert.equal(decide({ ...calm(4, 6), isWaitingForCapacity: true }), 4)
   assert.equal(decide({ ...calm(6, 3), changedAtMs: 1_000_000 - 200_000 }), 6)
   assert.equal(decide({ ...calm(6, 3), watchedSinceMs: 1_000_000 - 200_000 }), 6)
   const wish = (agoMs: number, replicas: number): Wish => ({ atMs: 1_000_000 - agoMs, replicas })

@@ -31,7 +31,7 @@ export interface ScalingInput {
   readonly watchedSinceMs: number
   readonly wishes: readonly Wish[]
   /** Tasks are waiting for a node with free resources, so more replicas would wait too. */
-  readonly isFull: boolean
+  readonly isWaitingForCapacity: boolean
 }
 
 export interface Outcome {
@@ -48,7 +48,7 @@ export interface Outcome {
  * metric is missing.
  */
 export function decideReplicas(input: ScalingInput): Outcome {
-  const { nowMs, replicas, settings, readings, changedAtMs, watchedSinceMs, wishes, isFull } = input
+  const { nowMs, replicas, settings, readings, changedAtMs, watchedSinceMs, wishes, isWaitingForCapacity } = input
   const highest = [...readings].sort((a, b) => (b.wanted ?? -1) - (a.wanted ?? -1))[0]
   const isMetricMissing = readings.some(({ wanted }) => wanted === undefined)
   const wish = clampReplicas(
@@ -58,7 +58,7 @@ export function decideReplicas(input: ScalingInput): Outcome {
   const stay = { replicas, wish, reason: '' }
   const reason = highest?.text ?? ''
   if (wish > replicas) {
-    if (isFull || nowMs - changedAtMs < settings.upCooldownMs) return stay
+    if (isWaitingForCapacity || nowMs - changedAtMs < settings.upCooldownMs) return stay
     return { replicas: Math.min(wish, Math.max(2 * replicas, replicas + STEP_UP_MIN)), wish, reason }
   }
   const { downCooldownMs } = settings

@@ -1,7 +1,7 @@
 import type { TaskUsage } from '../../src/api/generated/dispatcher.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
-import { baseOf, type AutoscaleSettings } from './autoscale-labels.ts'
+import { usageBaseOf, type AutoscaleSettings } from './autoscale-labels.ts'
 import { wantedByLoad, wantedByShares, type Reading } from './decide-replicas.ts'
 
 /** Samples kept of one task: enough for a minute of heartbeats. */
@@ -15,7 +15,7 @@ export function readUsages(
   tasks: readonly Task[],
   { usages, settings, replicas, nowMs, isEarly }: UsageSource,
 ): readonly Reading[] {
-  const base = baseOf(spec)
+  const base = usageBaseOf(spec)
   const live = tasks.filter(occupiesSlot)
   const reading = (what: string, percent: number, shareOf: (taskId: string) => number | undefined): Reading => {
     const shares = live.map(task => (isTaskServing(task) ? shareOf(task.id) : undefined))
@@ -38,10 +38,10 @@ export function readUsages(
   return [
     ...(cpuPercent === undefined
       ? []
-      : [reading('cpu', cpuPercent, id => scaled(usages.cores(id, periodMs, nowMs), base.cores))]),
+      : [reading('cpu', cpuPercent, id => fractionOf(usages.cores(id, periodMs, nowMs), base.cores))]),
     ...(memoryPercent === undefined
       ? []
-      : [reading('memory', memoryPercent, id => scaled(usages.memoryBytes(id, nowMs), base.memoryBytes))]),
+      : [reading('memory', memoryPercent, id => fractionOf(usages.memoryBytes(id, nowMs), base.memoryBytes))]),
   ]
 }
 
@@ -61,7 +61,7 @@ export function readQuery(value: number | string, perReplica: number, replicas: 
   return { text, wanted: wantedByLoad(Math.max(0, value) / perReplica, replicas) }
 }
 
-function scaled(value: number | undefined, base: number | undefined): number | undefined {
+function fractionOf(value: number | undefined, base: number | undefined): number | undefined {
   return value === undefined || base === undefined ? undefined : value / base
 }
 

@@ -29,14 +29,15 @@ export function startScaling(service: Service, before: Service | undefined, nowM
   if (settings === undefined || typeof settings === 'string') {
     const plain = autoscale === undefined ? service : rest
     // A client may leave out the number as soon as the label exists, also if the label disables autoscaling.
-    const isComplete = spec?.annotations?.labels['swarm.autoscaler'] === undefined
-    return isComplete ? plain : { ...plain, spec: scaled(spec, replicasOf(spec)) }
+    const hasNoAutoscalerLabel = spec?.annotations?.labels['swarm.autoscaler'] === undefined
+    return hasNoAutoscalerLabel ? plain : { ...plain, spec: scaled(spec, replicasOf(spec)) }
   }
-  const known = before === undefined ? undefined : replicasOf(before.spec)
-  const asked = service.spec?.replicated?.replicas ?? known ?? settings.least
+  const currentReplicas = before === undefined ? undefined : replicasOf(before.spec)
+  const asked = service.spec?.replicated?.replicas ?? currentReplicas ?? settings.least
   const replicas = asked === 0 ? 0 : clampReplicas(settings, asked)
   const started = { ...service, ...(spec !== undefined && { spec: scaled(spec, replicas) }) }
-  if (replicas === known && autoscale !== undefined) return { ...started, autoscale: { ...autoscale, message: '' } }
+  if (replicas === currentReplicas && autoscale !== undefined)
+    return { ...started, autoscale: { ...autoscale, message: '' } }
   const message =
     replicas === asked ? '' : `${asked} replicas asked for, between ${settings.least} and ${settings.most} allowed`
   return { ...started, autoscale: { ...NO_STATUS, changedAtMs: nowMs, message } }

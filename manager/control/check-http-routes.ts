@@ -15,10 +15,10 @@ import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { ownCertificateFault } from './check-own-certificates.ts'
-import { loadFaults } from './check-proxy-load.ts'
+import { proxyLoadFaults } from './check-proxy-load.ts'
 
 /** Ports that belong to the HTTP ingress on every node. */
-const OWN_PORTS = [80, 443]
+const INGRESS_PORTS = [80, 443]
 
 /** Services by id, as they will be at the end of a stack's deployment. */
 export type PlannedServices = ReadonlyMap<string, Service>
@@ -74,11 +74,11 @@ export function checkExposure(view: StoreView, next: Cluster): void {
   const served = view.list('service').map(service => routes.claimant(service, cluster))
   for (const service of view.list('service')) {
     if (!isHidden(service.spec?.annotations?.labels ?? {}, cluster)) continue
-    const own = { ...routes.claimant(service, next), times: { sinceMs: NOT_YET_MS, laterMs: {} } }
-    const [reason] = conflicts(own, served)
+    const claimant = { ...routes.claimant(service, next), times: { sinceMs: NOT_YET_MS, laterMs: {} } }
+    const [reason] = conflicts(claimant, served)
     if (reason !== undefined)
       throw invalidSpec(
-        `${EXPOSED_BY_DEFAULT} would serve service ${own.name}, unless it gets traefik.enable=false: ${reason}`,
+        `${EXPOSED_BY_DEFAULT} would serve service ${claimant.name}, unless it gets traefik.enable=false: ${reason}`,
       )
   }
 }
@@ -100,15 +100,17 @@ function faults(view: StoreView, service: Service, known: ServiceRoutes, planned
     .filter(({ id }) => id !== service.id)
     .map(other => known.claimant(planned.get(other.id) ?? other, cluster))
   const missing = [...new Set(read.routes.flatMap(secretsOf))].filter(name => !view.findByName('secret', name))
-  const isOnHost = [...(spec.task?.networks ?? []), ...spec.networks].some(({ target }) => target === 'host')
+  const usesHostNetwork = [...(spec.task?.networks ?? []), ...spec.networks].some(({ target }) => target === 'host')
   const dashboard = dashboardOf(cluster)?.host
   return [
     ...portFaults(spec),
     ...read.routes.flatMap(({ host }) => (host === dashboard ? [takenByDashboard(host)] : [])),
     ...missing.map(name => missingSecret(view, spec, name)),
-    ...(isOnHost ? ['a service on the host network cannot have HTTP routes; give it a network of the cluster'] : []),
+    ...(usesHostNetwork
+      ? ['a service on the host network cannot have HTTP routes; give it a network of the cluster']
+      : []),
     ...[ownCertificateFault(view, read.routes) ?? []].flat(),
-    ...loadFaults(view, read.routes),
+    ...proxyLoadFaults(view, read.routes),
     ...conflicts(known.claimant(service, cluster), others),
     ...versionFaults(view, [
       ...read.newer,
@@ -136,9 +138,9 @@ export function servedRoutes(
   return hasHttpIngress(cluster) && isRouted(labels) && !isHidden(labels, cluster) ? known.read(spec) : undefined
 }
 
-function conflicts(own: Claimant, others: readonly Claimant[]): readonly string[] {
-  const { overruled } = settleRoutes([own, ...others])
-  return [...routeConflicts(own, others), ...own.routes.flatMap(route => overruled.get(route) ?? [])]
+function conflicts(claimant: Claimant, others: readonly Claimant[]): readonly string[] {
+  const { overruled } = settleRoutes([claimant, ...others])
+  return [...routeConflicts(claimant, others), ...claimant.routes.flatMap(route => overruled.get(route) ?? [])]
 }
 
 function unsupported(view: StoreView, spec: ServiceSpec, known: ServiceRoutes): readonly string[] {
@@ -161,7 +163,7 @@ function versionFaults(view: StoreView, labels: readonly string[]): readonly str
 
 function portFaults(spec: ServiceSpec | undefined): readonly string[] {
   return (spec?.endpoint?.ports ?? [])
-    .filter(({ protocol, publishedPort }) => protocol === 'tcp' && OWN_PORTS.includes(publishedPort))
+    .filter(({ protocol, publishedPort }) => protocol === 'tcp' && INGRESS_PORTS.includes(publishedPort))
     .map(
       ({ publishedPort }) =>
         `port ${publishedPort} belongs to the HTTP ingress; give the service a host name with the label ` +

@@ -4,7 +4,7 @@ import {
   htpasswdLines,
   readHtpasswd,
   relativeHashCost,
-  savedText,
+  decodeTextFile,
 } from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
@@ -23,7 +23,7 @@ const TOO_SLOW =
   `would delay each change of routes by many seconds: the limit is ${SLOW_HASHES_MAX} users with a bcrypt cost of ` +
   `${BCRYPT_COST_MAX}, and twice as many for each step below; lower the cost (htpasswd -C), or use forward-auth`
 
-export function loadFaults(view: StoreView, routes: readonly HttpRoute[]): readonly string[] {
+export function proxyLoadFaults(view: StoreView, routes: readonly HttpRoute[]): readonly string[] {
   if (isTooLarge(routes))
     return [
       `the service's routes have more than ${VALUES_MAX} values or ${SETTING_BYTES_MAX} bytes of settings, counted ` +
@@ -54,7 +54,7 @@ export function checkNewUsers(view: StoreView, before: Secret, secret: Secret | 
 }
 
 function linesOf(secret: Secret | undefined): readonly string[] {
-  return htpasswdLines(savedText(secret?.spec?.data))
+  return htpasswdLines(decodeTextFile(secret?.spec?.data))
 }
 
 function totalHashCost(lines: readonly string[]): number {

@@ -76,12 +76,12 @@ export function checkRollback(
   routes = new ServiceRoutes(),
 ): void {
   if (earlier === undefined) return
-  const back = { ...service, spec: earlier, previousSpec: service.spec }
+  const rolledBack = { ...service, spec: earlier, previousSpec: service.spec }
   try {
     checkSpec(view, hooks, earlier, { ...service, previousSpec: earlier }, routes)
-    refuseWaitingForItself(view, back)
+    refuseWaitingForItself(view, rolledBack)
     const known = sharingProblemsOf(view, service)
-    const problem = sharingProblemsOf(view, back).find(each => !known.includes(each))
+    const problem = sharingProblemsOf(view, rolledBack).find(each => !known.includes(each))
     if (problem !== undefined) throw invalidSpec(problem)
   } catch (cause) {
     if (!(cause instanceof ShoalError)) throw cause

@@ -93,8 +93,8 @@ export function firstStartWarnings(view: StoreView, before: Service, service: Se
   const [old, database] = [before, service].map(each => databaseOfService(view, each))
   if (database === undefined || database.files !== old?.files) return []
   const hasNeverRun = service.lastGood !== undefined && service.lastGood.spec === undefined
-  const [was, is] = [firstStartSettings(before), firstStartSettings(service)]
-  const changed = [...is.keys()].filter(name => is.get(name) !== was.get(name))
+  const [oldSettings, newSettings] = [firstStartSettings(before), firstStartSettings(service)]
+  const changed = [...newSettings.keys()].filter(name => newSettings.get(name) !== oldSettings.get(name))
   if (hasNeverRun || changed.length === 0) return []
   return [
     `${database.name} reads ${changed.join(' and ')} only at its first start, so the data in ` +
@@ -121,7 +121,7 @@ export function tasksAtOnce({ spec }: Service): number {
   return Math.max(replicasOf(spec), typeof autoscale === 'object' ? autoscale.most : 0)
 }
 
-export function startsFirst({ spec }: Service): boolean {
+export function usesStartFirst({ spec }: Service): boolean {
   return [spec?.update, spec?.rollback].some(config => config?.order === 'start-first')
 }
 
@@ -154,7 +154,7 @@ function replicaProblems(writer: Writer): readonly DatabaseProblem[] {
     ...(tasksAtOnce(service) > 1 && !haveOwnFiles
       ? [problem('several replicas', 'Keep one replica, or give each its own volume with "name: NAME-{{.Task.Slot}}"')]
       : []),
-    ...(startsFirst(service) ? [problem('a start-first update', 'Use stop-first')] : []),
+    ...(usesStartFirst(service) ? [problem('a start-first update', 'Use stop-first')] : []),
   ]
 }
 
@@ -168,7 +168,7 @@ function pairProblem(
   b: Writer,
   { isRenamed, isOfSameStack }: { readonly isRenamed: boolean; readonly isOfSameStack: boolean },
 ): DatabaseProblem | undefined {
-  const [own, theirs] = [a, b].map(({ service }) => containerOf(service))
+  const [ofA, ofB] = [a, b].map(({ service }) => containerOf(service))
   const database = a.database ?? b.database
   const areFilesKnown = a.database !== undefined && b.database !== undefined
   const isSamePath = a.mount.target === b.mount.target
@@ -176,13 +176,13 @@ function pairProblem(
   if (areFilesKnown ? a.database.files !== b.database.files : !isSameSubpath) return undefined
   // Built images are named after their services. Two built images in one stack file count as different programs.
   const isSameImage =
-    repositoryOf(own) === repositoryOf(theirs) || ((isRenamed || !isOfSameStack) && [a, b].every(isBuilt))
-  const isDuplicate = isSamePath && isSameImage && haveSameCommand(own, theirs)
+    repositoryOf(ofA) === repositoryOf(ofB) || ((isRenamed || !isOfSameStack) && [a, b].every(isBuilt))
+  const isDuplicate = isSamePath && isSameImage && haveSameCommand(ofA, ofB)
   const areLongRunning = [a, b].every(({ service }) => !service.spec?.replicatedJob && !service.spec?.globalJob)
   const areServers = [a, b].every(each => each.database?.isServer)
-  const isRenamedServer = isRenamed && isSamePath && (isSameImage || haveSameCommand(own, theirs))
+  const isRenamedServer = isRenamed && isSamePath && (isSameImage || haveSameCommand(ofA, ofB))
   // A configuration file can put a database's files anywhere.
-  const mayBeData = areLongRunning && isDatabaseImage(own?.image ?? '') && databaseOfSpec(own) === undefined
+  const mayBeData = areLongRunning && isDatabaseImage(ofA?.image ?? '') && databaseOfSpec(ofA) === undefined
   const clash =
     database === undefined
       ? isDuplicate && (isRenamed || mayBeData)
@@ -201,8 +201,8 @@ function haveSameStorage(a: Writer, b: Writer): boolean {
   if (a.mount.source !== b.mount.source || PER_SERVICE.test(a.mount.source)) return false
   // The first task of a job has its node's id as its slot.
   if (a.mount.source.includes('{{') && [a, b].some(({ service }) => service.spec?.replicatedJob)) return false
-  const [own, theirs] = [a, b].map(({ service }) => pinnedHosts(service.spec?.task?.placement?.constraints)[0])
-  return [a, b].every(each => isStickyWriter(each) || isRemote(each.mount)) || (own !== undefined && own === theirs)
+  const [ofA, ofB] = [a, b].map(({ service }) => pinnedHosts(service.spec?.task?.placement?.constraints)[0])
+  return [a, b].every(each => isStickyWriter(each) || isRemote(each.mount)) || (ofA !== undefined && ofA === ofB)
 }
 
 /** Whether one service waits for the other to complete, as a database does for a job that upgrades its files. */

@@ -1,5 +1,5 @@
 import { supports, withVersions } from '../../src/api/swarm/capability.ts'
-import { htpasswdLines, readHtpasswd, savedText, unusableLines } from '../../src/api/swarm/http/htpasswd.ts'
+import { htpasswdLines, readHtpasswd, decodeTextFile, unusableLines } from '../../src/api/swarm/http/htpasswd.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { labelMistakes } from '../../src/api/swarm/http/label-mistakes.ts'
 import { protectionNotes } from '../../src/api/swarm/http/protection.ts'
@@ -56,7 +56,7 @@ function exposureWarnings(view: StoreView, labels: Labels): readonly string[] {
 }
 
 function userWarnings(view: StoreView, name: string): readonly string[] {
-  const lines = htpasswdLines(savedText(view.findByName('secret', name)?.spec?.data))
+  const lines = htpasswdLines(decodeTextFile(view.findByName('secret', name)?.spec?.data))
   if (readHtpasswd(lines).length === 0) return [`secret ${name} has no user who can log in, so its routes answer 503`]
   const numbers = unusableLines(lines)
   if (numbers.length === 0) return []
@@ -67,18 +67,21 @@ function userWarnings(view: StoreView, name: string): readonly string[] {
 /** Warns about routes and certificates that the service loses to others, and certificates that others lose to it. */
 function conflictWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
   const cluster = view.cluster()
-  const own = routes.claimant(service, cluster)
-  const others = view.list('service').flatMap(other => (other.id === own.id ? [] : routes.claimant(other, cluster)))
-  const { served, lost, certificates, overruled } = settleRoutes([own, ...others])
-  const isOwn = new Set<unknown>(own.routes)
-  const isSourceMissing = own.takesFrom !== undefined && view.findByName('service', own.takesFrom) === undefined
+  const claimant = routes.claimant(service, cluster)
+  const others = view
+    .list('service')
+    .flatMap(other => (other.id === claimant.id ? [] : routes.claimant(other, cluster)))
+  const { served, lost, certificates, overruled } = settleRoutes([claimant, ...others])
+  const ownRoutes = new Set<unknown>(claimant.routes)
+  const isSourceMissing =
+    claimant.takesFrom !== undefined && view.findByName('service', claimant.takesFrom) === undefined
   return [
-    ...own.routes.flatMap(route => lost.get(route) ?? overruled.get(route) ?? []),
+    ...claimant.routes.flatMap(route => lost.get(route) ?? overruled.get(route) ?? []),
     ...served
-      .filter(({ route }) => overruled.has(route) && isOwn.has(certificates.get(route.host)))
+      .filter(({ route }) => overruled.has(route) && ownRoutes.has(certificates.get(route.host)))
       .map(({ service: { name }, route }) => `service ${name}: ${overruled.get(route) ?? ''}`),
     ...(isSourceMissing
-      ? [`label ${TAKES_ROUTES_FROM} has no effect: no service is called ${own.takesFrom ?? ''}`]
+      ? [`label ${TAKES_ROUTES_FROM} has no effect: no service is called ${claimant.takesFrom ?? ''}`]
       : []),
   ]
 }

@@ -7,18 +7,22 @@ import { ShoalError } from '../../src/base/errors.ts'
  * The orchestrator starts no further slot while it is paused.
  * @throws ShoalError `no-update-running` (failed-precondition)
  */
-export function pausedStatus({ updateStatus: status, spec }: Service, isPause: boolean, nowMs: number): UpdateStatus {
+export function pausedStatus(
+  { updateStatus: status, spec }: Service,
+  shouldPause: boolean,
+  nowMs: number,
+): UpdateStatus {
   const isPaused = status?.state === 'paused' || status?.state === 'rollback-paused'
   if (status === undefined || !(isPaused || status.state === 'updating' || status.state === 'rollback-started'))
     throw new ShoalError(
       'failed-precondition',
       'no-update-running',
-      `service ${spec?.annotations?.name ?? ''} has no update or rollback to ${isPause ? 'pause' : 'resume'}`,
+      `service ${spec?.annotations?.name ?? ''} has no update or rollback to ${shouldPause ? 'pause' : 'resume'}`,
     )
-  if (isPaused === isPause) return status
+  if (isPaused === shouldPause) return status
   const isRollback = status.state.startsWith('rollback')
   const what = isRollback ? 'rollback' : 'update'
-  if (isPause)
+  if (shouldPause)
     return {
       ...status,
       state: isRollback ? 'rollback-paused' : 'paused',
@@ -26,7 +30,8 @@ export function pausedStatus({ updateStatus: status, spec }: Service, isPause: b
       pausedByUser: true,
     }
   const { pausedByUser, responses, ...rest } = status
-  const isAccepted = responses?.isAccepted === true || (pausedByUser !== true && (responses?.failing.length ?? 0) > 0)
+  const areErrorsAccepted =
+    responses?.isAccepted === true || (pausedByUser !== true && (responses?.failing.length ?? 0) > 0)
   return {
     ...rest,
     state: isRollback ? 'rollback-started' : 'updating',
@@ -35,6 +40,8 @@ export function pausedStatus({ updateStatus: status, spec }: Service, isPause: b
     // Otherwise the same failures would pause the update again at once.
     ...(pausedByUser !== true && { failuresAcceptedAtMs: nowMs }),
     // Keep only the acceptance: the error-rate results are stale, as no responses are counted during a pause.
-    ...(isAccepted && { responses: { failing: [], doubted: 0, isOldFailing: false, isAccepted } }),
+    ...(areErrorsAccepted && {
+      responses: { failing: [], doubted: 0, isOldFailing: false, isAccepted: areErrorsAccepted },
+    }),
   }
 }

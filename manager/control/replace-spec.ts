@@ -31,8 +31,8 @@ export function replaceSpec(
   const { updateStatus: _cancelled, ...rest } = service
   const history = historyAfter(view, service, spec, nowMs)
   // Docker's rollback must not return to a version that nobody has approved.
-  const noted = awaitsApproval(service) ? { lastGood: history.lastGood } : history
-  return { ...rest, ...noted, spec, specVersion: nextSpecVersion(service, view.version) }
+  const historyToStore = awaitsApproval(service) ? { lastGood: history.lastGood } : history
+  return { ...rest, ...historyToStore, spec, specVersion: nextSpecVersion(service, view.version) }
 }
 
 type History = Pick<Service, 'previousSpec' | 'previousSpecVersion' | 'previousSpecFailed' | 'lastGood'>
@@ -55,8 +55,8 @@ export function historyAfter(view: StoreView, service: Service, next: ServiceSpe
 export function hasRunWell(view: StoreView, service: Service, nowMs: number): boolean {
   const lastGood = lastGoodOf(service)
   // Shoal 0.3.0 and earlier do not record whether a service's first version ran well.
-  const isJudged = (service.rollout ?? service.updateStatus) !== undefined
-  if (lastGood === undefined ? isJudged : haveSameTasks(lastGood.spec, service.spec)) return true
+  const hasRolloutRecord = (service.rollout ?? service.updateStatus) !== undefined
+  if (lastGood === undefined ? hasRolloutRecord : haveSameTasks(lastGood.spec, service.spec)) return true
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
   const { monitorMs } = updateConfigOf(service.spec?.update)
   const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)

@@ -37,9 +37,10 @@ export function contentInUse(view: StoreView, name: string): RevisionContent & P
   const uses = stackObjects(view, name).services.flatMap(service => blobsOf(view, service))
   const blobVersions: Record<string, string> = {}
   const inUse = (kind: BlobKind, newest: StackBlob): StackBlob => {
-    const own = uses.filter(use => use.kind === kind && use.name === newest.annotations?.name)
-    const { id } = own.find(use => use.id === newest.id) ?? own.toSorted((a, b) => b.version - a.version)[0] ?? newest
-    for (const use of own) if (use.id !== id) blobVersions[keyOf(use)] = use.id
+    const usesOfBlob = uses.filter(use => use.kind === kind && use.name === newest.annotations?.name)
+    const { id } =
+      usesOfBlob.find(use => use.id === newest.id) ?? usesOfBlob.toSorted((a, b) => b.version - a.version)[0] ?? newest
+    for (const use of usesOfBlob) if (use.id !== id) blobVersions[keyOf(use)] = use.id
     return { ...newest, id }
   }
   const [secrets, configs] = [
@@ -97,10 +98,10 @@ export function hasVersionOf(view: StoreView, revision: StackRevision, service: 
 
 /** Whether the service is exactly as in the revision, including its replicas and labels. */
 export function hasSpecOf(view: StoreView, revision: StackRevision, service: Service): boolean {
-  const [was, is] = [specIn(revision, nameOf(service)), askedSpec(view, service)].map(
+  const [revisionSpec, currentSpec] = [specIn(revision, nameOf(service)), askedSpec(view, service)].map(
     spec => spec && plainServiceSpec(spec),
   )
-  return isSameContent(was, is) && hasVersionOf(view, revision, service)
+  return isSameContent(revisionSpec, currentSpec) && hasVersionOf(view, revision, service)
 }
 
 export function isSameRevision(...pair: readonly ReturnType<typeof contentInUse>[]): boolean {

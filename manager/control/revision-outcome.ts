@@ -89,7 +89,7 @@ function isUnfinishedMigration(view: StoreView, service: Service): boolean {
 }
 
 /** Updates `unproven`: since the revision ended, a service's version may have been tried, or have run well. */
-export function withLaterProofs(view: StoreView, revision: StackRevision): StackRevision {
+export function withUpdatedUnproven(view: StoreView, revision: StackRevision): StackRevision {
   const marks = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
     const service = view.findByName('service', name)
     if (service === undefined || !hasVersionOf(view, revision, service)) return [[name, wasTried] as const]
@@ -116,12 +116,13 @@ export function replacedRevision(
   if (stack === undefined || last === undefined) return undefined
   const { onFailure, ...revision } = last
   if (stateIn(stack, last) !== 'running') return onFailure === undefined ? last : { ...revision, rollbackNote: reason }
-  const undone = last.awaited
+  const rolledBackService = last.awaited
     .flatMap(each => view.findByName('service', each) ?? [])
     .find(each => each.rollout?.isRolledBack)
   const hasPassed = (service: Service): boolean =>
     hasRunWell(view, service, nowMs) && !isJobMode(serviceMode(service)) && !isMigration(view, service)
-  const verdict = undone === undefined ? judgeRevision(view, name, last, hasPassed) : failureOf(undone)
+  const verdict =
+    rolledBackService === undefined ? judgeRevision(view, name, last, hasPassed) : failureOf(rolledBackService)
   return endedRevision(view, revision, verdict.state === 'running' ? { state: 'superseded', reason } : verdict, nowMs)
 }
 

@@ -13,7 +13,7 @@ import { asksToFollow } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { startScaling } from '../autoscale/scaled-service.ts'
-import { runIfForced, tendSchedule } from '../schedule/apply-schedule.ts'
+import { runIfForced, applySchedule } from '../schedule/apply-schedule.ts'
 import { hasNewOrder } from '../start-order/dependencies.ts'
 import { runningOutcome } from '../store/rollout.ts'
 import type { PlannedServices } from './check-http-routes.ts'
@@ -54,7 +54,7 @@ export function createService(
     rollout: runningOutcome(tx, nowMs),
     ...(isJobSpec(spec) ? { jobStatus: { iteration: 0, lastExecutionMs: nowMs } } : { lastGood: {} }),
   })
-  tx.create('service', startScaling(tendSchedule(tx, service, nowMs), undefined, nowMs))
+  tx.create('service', startScaling(applySchedule(tx, service, nowMs), undefined, nowMs))
 }
 
 /**
@@ -79,7 +79,7 @@ export function updateService(
     : replaceSpec(tx, service, checkedSpec(tx, service, request, routes, planned), request, nowMs)
   const changed = routes.withTimes(respecified, service, tx.cluster(), nowMs)
   // Write with the version that the user read: the store refuses it if it is outdated.
-  const tended = tendSchedule(tx, withNextIteration(changed, nowMs), nowMs)
+  const tended = applySchedule(tx, withNextIteration(changed, nowMs), nowMs)
   const next: Service = {
     ...startScaling(runIfForced(tended, service, nowMs), service, nowMs),
     // Outlasts the label, which the next deployment of a stack file without it removes.

@@ -37,7 +37,7 @@ export function updateBlob<S extends BlobSpec>(tx: StoreTx, update: BlobUpdate<S
   const blob = findObject(tx, kind, request.id)
   const { spec } = blob
   const isNameKept = asked?.annotations?.name === blobNameOf(blob)
-  if (asked === undefined || spec?.annotations === undefined || !isNameKept) throw onlyLabels()
+  if (asked === undefined || spec?.annotations === undefined || !isNameKept) throw onlyLabelsError()
   // Write with the version that the user read: the store refuses it if it is outdated.
   const meta = { createdAtMs: 0, updatedAtMs: 0, ...blob.meta, version: request.version }
   const { labels } = asked.annotations
@@ -46,8 +46,8 @@ export function updateBlob<S extends BlobSpec>(tx: StoreTx, update: BlobUpdate<S
   const driver = driverOf(spec)
   const wanted = isDataKept ? { ...asked, data: spec.data, ...(driver !== undefined && { driver }) } : asked
   if (hasSameContent(blob, wanted)) return put(tx, kind, { ...withLabels(blob, labels), meta })
-  if (tx.cluster()?.spec?.annotations?.labels[IMMUTABLE_SECRETS] === 'true') throw onlyLabels()
-  if (isEarlierVersion(blob)) throw earlierVersion(tx, kind, blob)
+  if (tx.cluster()?.spec?.annotations?.labels[IMMUTABLE_SECRETS] === 'true') throw onlyLabelsError()
+  if (isEarlierVersion(blob)) throw earlierVersionError(tx, kind, blob)
   update.validate(wanted)
   if (!isBlobNeeded(tx, kind, blob.id)) return put(tx, kind, { ...blob, spec: wanted, meta })
   const name = blobNameOf(blob)
@@ -87,11 +87,11 @@ function renamed(spec: BlobSpec, name: string): BlobSpec {
   return { ...spec, annotations: { labels: {}, ...spec.annotations, name } }
 }
 
-function onlyLabels(): ShoalError {
+function onlyLabelsError(): ShoalError {
   return invalidSpec('only updates to Labels are allowed')
 }
 
-function earlierVersion(tx: StoreTx, kind: BlobKind, blob: Blob): ShoalError {
+function earlierVersionError(tx: StoreTx, kind: BlobKind, blob: Blob): ShoalError {
   const name = blobNameOf(blob)
   return new ShoalError(
     'failed-precondition',

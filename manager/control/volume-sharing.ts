@@ -14,7 +14,7 @@ import {
 import { isPerSlot, isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { backupSecretName } from '../store/volume-records.ts'
-import { databaseProblems, PER_SERVICE, startsFirst, tasksAtOnce } from './database-sharing.ts'
+import { databaseProblems, PER_SERVICE, usesStartFirst, tasksAtOnce } from './database-sharing.ts'
 
 /** A service's mount of a named volume. */
 export interface VolumeUse {
@@ -96,7 +96,7 @@ function singleWriterProblems(use: VolumeUse, others: readonly VolumeUse[]): rea
     ...(tasksAtOnce(service) > 1 && !isPerSlot(mount)
       ? [`service ${name} could run several tasks; keep one replica, or give each a volume NAME-{{.Task.Slot}}`]
       : []),
-    ...(startsFirst(service)
+    ...(usesStartFirst(service)
       ? [`with start-first the old and the new task of service ${name} would overlap; use stop-first`]
       : []),
   ])

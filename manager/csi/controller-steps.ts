@@ -49,13 +49,19 @@ export function storeResult(tx: StoreTx, volumeId: string, step: ControllerStep,
   if (volume === undefined) return
   const { failure, info, context = {} } = result
   if ('publication' in step) {
-    const own = volume.publications.find(({ number }) => number === step.publication.number)
-    if (own === undefined || own.state !== step.publication.state || own.error === failure?.message) return
-    const done: Publication[] = step.kind === 'publish' ? [{ ...own, state: 'published', context, error: '' }] : []
-    const next = failure === undefined ? done : [{ ...own, error: failure.message }]
+    const storedPublication = volume.publications.find(({ number }) => number === step.publication.number)
+    if (
+      storedPublication === undefined ||
+      storedPublication.state !== step.publication.state ||
+      storedPublication.error === failure?.message
+    )
+      return
+    const done: Publication[] =
+      step.kind === 'publish' ? [{ ...storedPublication, state: 'published', context, error: '' }] : []
+    const next = failure === undefined ? done : [{ ...storedPublication, error: failure.message }]
     tx.update('clustervolume', {
       ...volume,
-      publications: volume.publications.flatMap(one => (one === own ? next : one)),
+      publications: volume.publications.flatMap(one => (one === storedPublication ? next : one)),
     })
   } else if (failure !== undefined) {
     const { message, isUncertain } = volume.failure ?? {}

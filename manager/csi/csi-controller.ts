@@ -61,7 +61,7 @@ export class CsiController implements AsyncDisposable {
   readonly #unanswered = new Set<string>()
   /** By kind of step, volume and node: until when a late call of the previous leader could undo that step. */
   readonly #heldUntilMs = new Map<string, number>()
-  #plugins = ''
+  #lastPluginsJson = ''
 
   constructor(deps: CsiControllerDeps) {
     this.#deps = deps
@@ -83,8 +83,8 @@ export class CsiController implements AsyncDisposable {
 
   #observe({ view, changes }: StoreCommit): void {
     const plugins = JSON.stringify(view.get('node', this.#deps.nodeId)?.description?.csi?.controllers ?? [])
-    if (plugins !== this.#plugins) this.#refusals.clear()
-    this.#plugins = plugins
+    if (plugins !== this.#lastPluginsJson) this.#refusals.clear()
+    this.#lastPluginsJson = plugins
     const volumes =
       changes === 'all'
         ? view.list('clustervolume')

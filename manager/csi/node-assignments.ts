@@ -13,18 +13,18 @@ const ERROR_LENGTH_MAX = 600
 
 /** The volumes that a node may mount or has to unmount. */
 export function assignmentsOf(view: StoreView, nodeId: string): PollAssignmentsResponse {
-  const own = view.list('clustervolume').flatMap(volume => {
+  const onThisNode = view.list('clustervolume').flatMap(volume => {
     const publication = volume.publications.find(one => one.nodeId === nodeId && isKnownToNode(one))
     return publication === undefined ? [] : { volume, publication, taskIds: startableTasks(view, nodeId, volume.id) }
   })
-  const versions = own.flatMap(({ volume, taskIds }) => [
+  const versions = onThisNode.flatMap(({ volume, taskIds }) => [
     `${volume.id}@${volume.meta?.version ?? 0}`,
     ...secretsOf(view, volume).map(([, secret]) => secret.id),
     ...taskIds,
   ])
   return {
-    revision: `${own.length} ${versions.join(' ')}`,
-    assignments: own.map(({ volume, publication, taskIds }) =>
+    revision: `${onThisNode.length} ${versions.join(' ')}`,
+    assignments: onThisNode.map(({ volume, publication, taskIds }) =>
       make('VolumeAssignment', {
         id: volume.id,
         driver: volume.spec?.driver?.name,
@@ -42,19 +42,19 @@ export function assignmentsOf(view: StoreView, nodeId: string): PollAssignmentsR
 /** Stores a node's report. Ignores reports about an earlier publication or claim, or about another node's. */
 export function storeReport(tx: StoreTx, nodeId: string, report: ReportVolumeRequest): void {
   const volume = tx.get('clustervolume', report.id)
-  const own = volume?.publications.find(one => one.number === report.publication && one.nodeId === nodeId)
-  if (volume === undefined || own === undefined || !isKnownToNode(own)) return
-  const error = report.error?.slice(0, ERROR_LENGTH_MAX) ?? own.error
-  const isUnmounted = report.isUnmounted && own.state === 'pending-node-unpublish'
+  const onThisNode = volume?.publications.find(one => one.number === report.publication && one.nodeId === nodeId)
+  if (volume === undefined || onThisNode === undefined || !isKnownToNode(onThisNode)) return
+  const error = report.error?.slice(0, ERROR_LENGTH_MAX) ?? onThisNode.error
+  const isUnmounted = report.isUnmounted && onThisNode.state === 'pending-node-unpublish'
   const { claim } = volume
   const isStopped = claim?.isRevoked === true && claim.nodeId === nodeId && claim.taskId === report.stoppedTaskId
-  if (!isUnmounted && !isStopped && error === own.error) return
+  if (!isUnmounted && !isStopped && error === onThisNode.error) return
   const next: Publication = isUnmounted
-    ? { ...own, state: 'pending-controller-unpublish', error: '' }
-    : { ...own, error }
+    ? { ...onThisNode, state: 'pending-controller-unpublish', error: '' }
+    : { ...onThisNode, error }
   tx.update('clustervolume', {
     ...volume,
-    publications: volume.publications.map(one => (one === own ? next : one)),
+    publications: volume.publications.map(one => (one === onThisNode ? next : one)),
     claim: isStopped ? undefined : claim,
   })
 }

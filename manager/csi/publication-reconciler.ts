@@ -81,9 +81,9 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
     return one.idleSinceMs === 0 || one.state !== 'published' ? one : { ...one, idleSinceMs: 0 }
   })
   const isUsable = volume.info !== undefined && !volume.isRemoved && volume.spec?.availability !== 'drain'
-  const wanting = isUsable && volume.restoredAtMs === undefined ? users.filter(isTaskDesired) : []
+  const desiredUsers = isUsable && volume.restoredAtMs === undefined ? users.filter(isTaskDesired) : []
   let { lastPublication } = volume
-  for (const nodeId of new Set(wanting.map(task => task.nodeId))) {
+  for (const nodeId of new Set(desiredUsers.map(task => task.nodeId))) {
     const plugin = nodePluginOf(view.get('node', nodeId), volume)
     // A host that has joined again has a new node id, but the same one at the plugin.
     const isDetaching = (one: Publication): boolean =>
@@ -94,7 +94,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
     if (!isBlocked && plugin !== undefined)
       publications.push(make('Publication', { number: ++lastPublication, nodeId, csiNodeId: plugin.nodeId }))
   }
-  const claim = keptClaim(volume.claim, publications, users) ?? newClaim(volume, publications, wanting)
+  const claim = keptClaim(volume.claim, publications, users) ?? newClaim(volume, publications, desiredUsers)
   if (claim === volume.claim && publications.every((one, at) => one === volume.publications[at])) return volume
   return { ...volume, publications, lastPublication, claim }
 }
@@ -128,9 +128,9 @@ function keptClaim(
 function newClaim(
   volume: ClusterVolume,
   publications: readonly Publication[],
-  wanting: readonly Task[],
+  desiredUsers: readonly Task[],
 ): VolumeClaim | undefined {
-  const task = wanting.find(
+  const task = desiredUsers.find(
     ({ nodeId, clusterVolumes }) =>
       clusterVolumes?.mounts.some(
         one => one.volumeId === volume.id && needsClaim(volume.spec?.access, one.readOnly),
@@ -182,8 +182,8 @@ function changedTasks(
 function problemOf(view: StoreView, volume: ClusterVolume, nodeId: string): string {
   if (nodePluginOf(view.get('node', nodeId), volume) === undefined)
     return `needs the plugin ${volume.spec?.driver?.name ?? ''}, which is not enabled on this node`
-  const own = volume.publications.find(one => one.nodeId === nodeId)
-  if (own !== undefined) return own.error === '' ? '' : `is not ready: ${own.error}`
+  const onThisNode = volume.publications.find(one => one.nodeId === nodeId)
+  if (onThisNode !== undefined) return onThisNode.error === '' ? '' : `is not ready: ${onThisNode.error}`
   const other = volume.publications.find(({ state }) => state !== 'published') ?? volume.publications[0]
   return other === undefined ? '' : describeHolder(view, other)
 }

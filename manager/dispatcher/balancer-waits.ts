@@ -16,15 +16,15 @@ interface Wait {
   readonly task: Task
   readonly isWithdrawn: boolean
   /** Missing confirmations by network. Undefined while no table has the change. */
-  readonly open: Map<string, Missing | undefined>
+  readonly open: Map<string, MissingConfirmations | undefined>
   readonly finish: () => void
 }
-interface Missing {
+interface MissingConfirmations {
   readonly revision: number
   readonly nodeIds: Set<string>
 }
 
-interface Applied {
+interface AppliedTables {
   readonly revisions: Map<string, number>
   /** Revisions that the node did not confirm in time: until it has caught up, no other task waits for it. */
   readonly missed: Map<string, number>
@@ -42,7 +42,7 @@ export class BalancerWaits {
   readonly #view: () => StoreView
   readonly #tableOf: (networkId: string) => SharedTable | undefined
   readonly #lagMs: () => number
-  readonly #applied = new Map<string, Applied>()
+  readonly #applied = new Map<string, AppliedTables>()
   readonly #waits = new Set<Wait>()
 
   /** @param options.tableOf the network's table as it was last sent */
@@ -79,7 +79,7 @@ export class BalancerWaits {
       limit = this.#clock.after(2 * this.#lagMs(), finish)
     })
     try {
-      this.#decide(wait)
+      this.#updateWait(wait)
       await abortable(done, signal)
     } finally {
       this.#waits.delete(wait)
@@ -118,7 +118,7 @@ export class BalancerWaits {
 
   /** Call this after new tables were sent to the nodes. */
   tablesChanged(): void {
-    for (const wait of this.#waits) this.#decide(wait)
+    for (const wait of this.#waits) this.#updateWait(wait)
   }
 
   /** Ends all waits for a node that is down or was removed. */
@@ -140,7 +140,7 @@ export class BalancerWaits {
   }
 
   /** Finds the networks whose tables now have the change, and the nodes that have yet to confirm them. */
-  #decide(wait: Wait): void {
+  #updateWait(wait: Wait): void {
     const view = this.#view()
     for (const [networkId, known] of wait.open) {
       const table = known === undefined ? this.#tableOf(networkId) : undefined
@@ -180,7 +180,7 @@ export class BalancerWaits {
     return [...silent]
   }
 
-  #appliedBy(nodeId: string): Applied {
+  #appliedBy(nodeId: string): AppliedTables {
     let applied = this.#applied.get(nodeId)
     if (applied === undefined)
       this.#applied.set(nodeId, (applied = { revisions: new Map(), missed: new Map(), confirmsAtOnce: false }))

@@ -34,15 +34,15 @@ export class IncrementalTables {
   }
 
   #changes(tables: TablePair): NetworkTable {
-    const shared = this.#shared(tables)
-    const own = differingParts(withoutTasks(tables.from), withoutTasks(tables.to))
+    const shared = this.#sharedDiff(tables)
+    const nodeDiff = differingParts(withoutTasks(tables.from), withoutTasks(tables.to))
     return tableChanges({
-      from: { ...shared.from, nodes: own.from.nodes },
-      to: { ...tables.to, endpoints: shared.to.endpoints, services: shared.to.services, nodes: own.to.nodes },
+      from: { ...shared.from, nodes: nodeDiff.from.nodes },
+      to: { ...tables.to, endpoints: shared.to.endpoints, services: shared.to.services, nodes: nodeDiff.to.nodes },
     })
   }
 
-  #shared({ from, to }: TablePair): TablePair {
+  #sharedDiff({ from, to }: TablePair): TablePair {
     const known = this.#diffs.get(from.endpoints)
     const isSame =
       known?.fromServices === from.services &&

@@ -35,7 +35,7 @@ interface Round {
   readonly revisions: ReadonlyMap<string, number>
   /** The networks that each node has yet to confirm. */
   readonly open: Map<string, readonly string[]>
-  readonly openMax: number
+  readonly unconfirmedMax: number
 }
 
 /**
@@ -80,7 +80,7 @@ export class NetworkTablePacer implements Disposable {
     const isDone = round?.open.get(nodeId)?.every(id => hasApplied(nodeId, id, round.revisions.get(id) ?? 0))
     if (round === undefined || isDone !== true) return
     round.open.delete(nodeId)
-    if (round.open.size > round.openMax) return
+    if (round.open.size > round.unconfirmedMax) return
     const tookMs = clock.monotonicMs() - round.sentAtMs
     this.#tookMs = [tookMs, this.#tookMs[0]]
     const spacingMs = Math.min(SPACING_MAX_MS + this.lagMs, APPLY_SPACING * tookMs)
@@ -108,11 +108,11 @@ export class NetworkTablePacer implements Disposable {
   }
 
   /** Whether the round can still end: false once most of its nodes have lost their session or left the network. */
-  #canEnd({ open, openMax }: Round): boolean {
+  #canEnd({ open, unconfirmedMax }: Round): boolean {
     let gone = open.size
     for (const { nodeId, networks } of this.#deps.sessions())
       if (open.get(nodeId)?.every(id => networks.has(id)) === true) gone--
-    return gone <= openMax
+    return gone <= unconfirmedMax
   }
 
   #send(nowMs: number): void {
@@ -140,7 +140,7 @@ export class NetworkTablePacer implements Disposable {
     if (nowMs - this.#sentAtMs > LAG_MEMORY_MS) this.#tookMs = [0, 0]
     this.#sentAtMs = nowMs
     if (this.#round !== undefined && !this.#canEnd(this.#round)) this.#round = undefined
-    if (open.size >= MANY_NODES) this.#round ??= { sentAtMs: nowMs, revisions, open, openMax: open.size / 2 }
+    if (open.size >= MANY_NODES) this.#round ??= { sentAtMs: nowMs, revisions, open, unconfirmedMax: open.size / 2 }
     onSent()
   }
 }

@@ -21,7 +21,7 @@ export function tasksWithOtherImages(view: StoreView, service: Service, old: Ser
   if (old === undefined || old.specVersion === service.specVersion) return []
   const images = [...imagesOfTask(service.spec?.task), ...imagesOfTask(old.spec?.task)]
   return view.tasksOfService(service.id).filter(task => {
-    const own = imagesOfTask(task.spec)
-    return images.some(image => !own.includes(image))
+    const taskImages = imagesOfTask(task.spec)
+    return images.some(image => !taskImages.includes(image))
   })
 }

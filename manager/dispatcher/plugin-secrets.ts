@@ -25,7 +25,7 @@ const MODES: Readonly<Record<EndpointMode, number>> = { vip: 0, dnsrr: 1 }
 const PROTOCOLS: Readonly<Record<PortProtocol, number>> = { tcp: 0, udp: 1, sctp: 2 }
 const PUBLISH_MODES: Readonly<Record<PublishMode, number>> = { ingress: 0, host: 1 }
 
-export interface PluginSecretsComponents {
+export interface PluginSecretsDeps {
   readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
@@ -36,7 +36,7 @@ export interface PluginSecretsComponents {
 }
 
 /** A secret that a plugin has to provide for one task. */
-interface Wanted {
+interface SecretFetch {
   answer: SecretAnswer | undefined
 }
 
@@ -45,14 +45,14 @@ interface Wanted {
  * task's container exists (D-920).
  */
 export class PluginSecrets implements AsyncDisposable {
-  readonly #deps: PluginSecretsComponents
+  readonly #deps: PluginSecretsDeps
   readonly #group: TaskGroup
   /** Keyed by task id, then by secret id. */
-  readonly #wanted = new Map<string, Map<string, Wanted>>()
+  readonly #wanted = new Map<string, Map<string, SecretFetch>>()
   /** One for each plugin, so that a plugin that hangs delays no other. */
   readonly #limiters = new Map<string, Limiter>()
 
-  constructor(components: PluginSecretsComponents) {
+  constructor(components: PluginSecretsDeps) {
     this.#deps = components
     this.#group = new TaskGroup(components.logger)
   }
@@ -63,11 +63,11 @@ export class PluginSecrets implements AsyncDisposable {
    */
   valueFor(secret: Secret, task: Task): Secret | undefined {
     if (secret.spec === undefined || !needsSecrets(task)) return undefined
-    const ofTask = this.#wanted.get(task.id) ?? new Map<string, Wanted>()
+    const ofTask = this.#wanted.get(task.id) ?? new Map<string, SecretFetch>()
     this.#wanted.set(task.id, ofTask)
     const wanted = ofTask.get(secret.id)
     if (wanted === undefined) {
-      const asked: Wanted = { answer: undefined }
+      const asked: SecretFetch = { answer: undefined }
       ofTask.set(secret.id, asked)
       this.#group.run('ask a plugin for a secret', signal => this.#fetchWithRetries(secret, task, asked, signal))
     }
@@ -85,7 +85,7 @@ export class PluginSecrets implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  async #fetchWithRetries(secret: Secret, task: Task, wanted: Wanted, signal: AbortSignal): Promise<void> {
+  async #fetchWithRetries(secret: Secret, task: Task, wanted: SecretFetch, signal: AbortSignal): Promise<void> {
     const { clock, logger, wake } = this.#deps
     const plugin = secret.spec?.driver?.name ?? ''
     const isWanted = (): boolean => this.#wanted.get(task.id)?.get(secret.id) === wanted

@@ -64,7 +64,7 @@ export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends 
   /** Called whenever this manager begins to lead. */
   lead?(deps: FeatureParts): Work
   /** Called once on each manager. The service runs as long as the manager does, whether or not it leads. */
-  attend?(parts: ManagerParts): LeaderService
+  runOnEveryManager?(parts: ManagerParts): LeaderService
 }
 
 /** @throws ShoalError `unexpected-value` (internal) if two kinds have one type, and so would misread objects */

@@ -15,20 +15,24 @@ import type { StoreChange, StoreChanges, StoreView } from '../store/object-store
 import { hasFinished } from '../troubles/replica-count.ts'
 
 /** Rows that are converted in one turn of the event loop, and sent in one message. */
-const PART_ROWS = 2_000
+const CHUNK_ROWS = 2_000
 
 /** Raft status by node id. */
-export type Managers = ReadonlyMap<string, ManagerStatus>
+export type ManagerStatuses = ReadonlyMap<string, ManagerStatus>
 
 /** Yields all rows, and the events of `history`, in chunks. */
-export function* allRows(view: StoreView, history: readonly StoreChanges[], managers: Managers): Iterable<RowChanges> {
+export function* allRows(
+  view: StoreView,
+  history: readonly StoreChanges[],
+  managers: ManagerStatuses,
+): Iterable<RowChanges> {
   const tasks = view.list('task')
   // Failed tasks are kept for longer than the history of changes.
   const events = [...tasks.flatMap(failureEvents), ...eventsOf(history).filter(({ kind }) => kind !== 'task')]
   yield { reset: true, events: newestEvents(events) }
-  for (const part of parts(view.list('node'))) yield { nodes: nodeRows(part, managers) }
-  for (const part of parts(view.list('service'))) yield { services: part.map(serviceRow) }
-  for (const part of parts(tasks)) yield { tasks: taskRows(view, part) }
+  for (const part of chunks(view.list('node'))) yield { nodes: nodeRows(part, managers) }
+  for (const part of chunks(view.list('service'))) yield { services: part.map(serviceRow) }
+  for (const part of chunks(tasks)) yield { tasks: taskRows(view, part) }
 }
 
 /**
@@ -38,7 +42,7 @@ export function* allRows(view: StoreView, history: readonly StoreChanges[], mana
 export function* changedRows(
   view: StoreView,
   history: readonly StoreChanges[],
-  { managers, nodeIds }: { readonly managers: Managers; readonly nodeIds: readonly string[] },
+  { managers, nodeIds }: { readonly managers: ManagerStatuses; readonly nodeIds: readonly string[] },
 ): Iterable<RowChanges> {
   const ids = { node: new Set(nodeIds), service: new Set<string>(), task: new Set<string>() }
   for (const { changes } of history)
@@ -59,7 +63,7 @@ export function* changedRows(
   }
   const nodes = present(ids.node, id => view.get('node', id))
   const services = present(ids.service, id => view.get('service', id))
-  const [first = [], ...rest] = parts(present(ids.task, id => view.get('task', id)))
+  const [first = [], ...rest] = chunks(present(ids.task, id => view.get('task', id)))
   const events = newestEvents(eventsOf(history))
   if (nodes.length + services.length + first.length + removed.length + events.length === 0) return
   const tasks = taskRows(view, first)
@@ -103,7 +107,7 @@ function eventsOfChange(change: StoreChange, atMs: number): readonly EventRow[] 
   }
 }
 
-function nodeRows(nodes: readonly Node[], managers: Managers): NodeRow[] {
+function nodeRows(nodes: readonly Node[], managers: ManagerStatuses): NodeRow[] {
   return nodes.map(node => nodeRow(node, managers.get(node.id)))
 }
 
@@ -119,6 +123,6 @@ function taskRows(view: StoreView, tasks: readonly Task[]): TaskRow[] {
     })
 }
 
-function* parts<T>(all: readonly T[]): Iterable<readonly T[]> {
-  for (let at = 0; at < all.length; at += PART_ROWS) yield all.slice(at, at + PART_ROWS)
+function* chunks<T>(all: readonly T[]): Iterable<readonly T[]> {
+  for (let at = 0; at < all.length; at += CHUNK_ROWS) yield all.slice(at, at + CHUNK_ROWS)
 }

@@ -3,7 +3,7 @@ import type { ManagerStatusResponse, RowsMessage } from '../../src/api/generated
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { ReplicatedStore } from '../store/replicated-store.ts'
-import { allRows, changedRows, type Managers } from './changed-rows.ts'
+import { allRows, changedRows, type ManagerStatuses } from './changed-rows.ts'
 import { ManagerStates } from './manager-states.ts'
 
 /** Longest wait of the first message for the leader's view of the managers. */
@@ -14,7 +14,7 @@ export interface RowSource {
   readonly clock: Clock
   readonly status: () => Pick<ManagerStatusResponse, 'hasLeader' | 'leaderAddr' | 'leaderlessMs' | 'leaderlessReason'>
   /** See ManagerStates. */
-  readonly ownManagers: () => Managers
+  readonly ownManagers: () => ManagerStatuses
   readonly listManagers: () => Promise<readonly Node[]>
 }
 

@@ -2,7 +2,7 @@ import type { EventRow } from '../../src/api/dashboard/live.ts'
 import { managerState, nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import type { Managers } from './changed-rows.ts'
+import type { ManagerStatuses } from './changed-rows.ts'
 
 /** Interval at which the leader is polled. */
 const POLL_MS = 1_000
@@ -16,7 +16,7 @@ const TEXTS = {
 export class ManagerStates {
   readonly #clock: Clock
   readonly #list: () => Promise<readonly Node[]>
-  #current: Managers
+  #current: ManagerStatuses
   #changed: string[] = []
   #events: EventRow[] = []
   #askedAtMs = -Infinity
@@ -27,13 +27,13 @@ export class ManagerStates {
    * @param localStatuses the managers as this one sees them, used until the leader answers
    * @param list the nodes of the managers, with their status at the leader
    */
-  constructor(clock: Clock, own: Managers, list: () => Promise<readonly Node[]>) {
+  constructor(clock: Clock, localStatuses: ManagerStatuses, list: () => Promise<readonly Node[]>) {
     this.#clock = clock
-    this.#current = own
+    this.#current = localStatuses
     this.#list = list
   }
 
-  get current(): Managers {
+  get current(): ManagerStatuses {
     return this.#current
   }
 

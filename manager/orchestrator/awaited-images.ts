@@ -2,7 +2,7 @@ import { supports } from '../../src/api/swarm/capability.ts'
 import { nextImagesOf } from '../../src/api/swarm/next-images.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing } from '../../src/api/swarm/task-state.ts'
-import { waitsForImage } from '../../src/api/swarm/update-messages.ts'
+import { imageWaitMessage } from '../../src/api/swarm/update-messages.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -29,7 +29,7 @@ export function awaitedImages(
   plan.wakeAt(status.startedAtMs + (isQuiet ? QUIET_MS : IMAGE_WAIT_MS))
   if (isQuiet) return {}
   const names = nodes.map(({ id, description }) => description?.hostname || id).sort()
-  return { message: waitsForImage(names.length > NAMED_NODES_MAX ? 'its nodes' : names.join(', ')) }
+  return { message: imageWaitMessage(names.length > NAMED_NODES_MAX ? 'its nodes' : names.join(', ')) }
 }
 
 /** The nodes that are still pulling images. The search stops once there are too many to name in a message. */

@@ -23,21 +23,22 @@ export interface UpdateSlot {
  */
 export function awaitsRecovery(
   plan: ServicePlan,
-  split: readonly UpdateSlot[],
-  own: readonly Task[],
+  updateSlots: readonly UpdateSlot[],
+  updateTasks: readonly Task[],
   config: EffectiveUpdateConfig,
 ): boolean {
   if (config.failureAction !== 'continue') return false
   const monitorMs = monitorMsOf(config)
-  const failed = new Map(own.filter(task => failedTask(plan, task, monitorMs)).map(task => [task.id, task]))
+  const failed = new Map(updateTasks.filter(task => failedTask(plan, task, monitorMs)).map(task => [task.id, task]))
   if (failed.size === 0) return false
-  const lost = split.filter(
+  const unrecovered = updateSlots.filter(
     ({ slot, clean }) => slot.tasks.some(({ id }) => failed.has(id)) && !hasRecovered(plan, clean, monitorMs),
   )
   const total = Math.max(1, plan.service.updateStatus?.dirtySlotsTotal ?? 0)
-  if (lost.length / total <= config.maxFailureRatio) return false
+  if (unrecovered.length / total <= config.maxFailureRatio) return false
   const last = [...failed.values()].at(-1)
-  if (last !== undefined && !lost.some(({ clean }) => clean.some(occupiesSlot))) act(plan, 'pause', dueToFailure(last))
+  if (last !== undefined && !unrecovered.some(({ clean }) => clean.some(occupiesSlot)))
+    act(plan, 'pause', dueToFailure(last))
   return true
 }
 
@@ -67,24 +68,28 @@ export interface Inherited {
  * still count, or each restart would update another slot (D-883). A rollback does not wait for the update that it
  * undoes, only for the replacements of its own tasks.
  */
-export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], ownIds: ReadonlySet<string>): Inherited {
+export function inheritedBy(
+  plan: ServicePlan,
+  updateSlots: readonly UpdateSlot[],
+  updateTaskIds: ReadonlySet<string>,
+): Inherited {
   const waiting: Task[] = []
   const failed: Task[] = []
   const { updateStatus } = plan.service
   const isRollback = updateStatus?.state === 'rollback-started'
   if (updateStatus?.state !== 'updating' && !isRollback) return { waiting, failed }
-  for (const { slot, clean } of split) {
+  for (const { slot, clean } of updateSlots) {
     const task = clean.find(occupiesSlot)
     if (task?.restart === undefined || clean.some(isTaskServing)) continue
-    const own = slot.tasks.filter(({ id }) => ownIds.has(id))
-    if (!own.every(wasStopped) || (isRollback && own.length === 0)) continue
+    const updateTasks = slot.tasks.filter(({ id }) => updateTaskIds.has(id))
+    if (!updateTasks.every(wasStopped) || (isRollback && updateTasks.length === 0)) continue
     const before = plan.task(task.restart.predecessorId)
     const isRetry = before !== undefined && hasFailedByItself(before) && !plan.isDirty(before)
-    if (task.restart.byUpdate || isRetry || own.length > 0) waiting.push(task)
+    if (task.restart.byUpdate || isRetry || updateTasks.length > 0) waiting.push(task)
     if (isRetry && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs) failed.push(before)
   }
   const starting = isRollback ? [] : startingOnPausedNodes(plan)
-  return { waiting: [...waiting, ...starting.filter(({ id }) => !ownIds.has(id))], failed }
+  return { waiting: [...waiting, ...starting.filter(({ id }) => !updateTaskIds.has(id))], failed }
 }
 
 /** Replacements that a global service's update skips, although their slots are down until they have started. */

@@ -54,8 +54,8 @@ export function leaveNode(plan: ServicePlan, task: Task, slot: Slot, successor: 
   const sinceMs = leavingSinceMs(plan, task)
   if (successor !== undefined && plan.gate.stopFor(task, successor)) return
   const last = youngest(slot)
-  const isGivenUp = last?.restart?.besideSinceMs === sinceMs && hasFailedByItself(last)
-  if (successor === undefined && !isGivenUp) plan.create(successorOf(plan, task, sinceMs))
+  const hasSuccessorFailed = last?.restart?.besideSinceMs === sinceMs && hasFailedByItself(last)
+  if (successor === undefined && !hasSuccessorFailed) plan.create(successorOf(plan, task, sinceMs))
   const hasPlace = successor !== undefined && (successor.nodeId !== '' || successor.restart?.excludesPredecessor)
   const placeLimitMs = Math.max(sinceMs, successor?.meta?.createdAtMs || plan.nowMs) + DRAIN_PLACE_LIMIT_MS
   if (!plan.waitsUntil(Math.min(sinceMs + DRAIN_HEALTH_LIMIT_MS, hasPlace ? Infinity : placeLimitMs)))

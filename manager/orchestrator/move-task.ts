@@ -30,13 +30,13 @@ export function moveTask(plan: ServicePlan, slot: Slot): boolean {
   const successor = slot.live.find(
     ({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id,
   )
-  const isOutdated = plan.isDirty(old) || isNodeLost(plan.node(old.nodeId)) || old.eviction !== undefined
-  if (successor === undefined && !isOutdated) {
+  const mustCancel = plan.isDirty(old) || isNodeLost(plan.node(old.nodeId)) || old.eviction !== undefined
+  if (successor === undefined && !mustCancel) {
     plan.create(successorOf(plan, old, old.move))
     plan.wakeAt(plan.nowMs + PLACE_LIMIT_MS)
     return true
   }
-  const deadlineMs = successor === undefined || isOutdated ? 0 : deadlineOf(plan, successor)
+  const deadlineMs = successor === undefined || mustCancel ? 0 : deadlineOf(plan, successor)
   if (successor === undefined || deadlineMs <= plan.nowMs) {
     if (successor !== undefined) plan.gate.stopNow(successor)
     const { move: _, ...staying } = plan.task(old.id) ?? old

@@ -69,9 +69,9 @@ function judge(plan: ServicePlan, rollout: Outcome): Verdict | undefined {
   // A completed update has monitored its tasks itself, within its failure ratio.
   if (!mustComplete && !isRolling(service) && (service.updateStatus?.completedAtMs ?? 0) >= rollout.startedAtMs)
     return { state: 'succeeded' }
-  const open = wantedSlots(plan).filter(tasks => !hasPassed(plan, tasks, mustComplete))
-  if (open.length === 0 && !isRolling(service)) return { state: 'succeeded' }
-  const failure = findFailure(plan, open, rollout) ?? findStall(plan, open.flat(), rollout, mustComplete)
+  const unfinished = wantedSlots(plan).filter(tasks => !hasPassed(plan, tasks, mustComplete))
+  if (unfinished.length === 0 && !isRolling(service)) return { state: 'succeeded' }
+  const failure = findFailure(plan, unfinished, rollout) ?? findStall(plan, unfinished.flat(), rollout, mustComplete)
   return failure && { state: 'failed', ...failure }
 }
 
@@ -100,9 +100,13 @@ function hasPassed(plan: ServicePlan, tasks: readonly Task[], mustComplete: bool
 
 type Failure = Omit<Verdict, 'state'>
 
-function findFailure(plan: ServicePlan, open: readonly (readonly Task[])[], rollout: Outcome): Failure | undefined {
+function findFailure(
+  plan: ServicePlan,
+  unfinished: readonly (readonly Task[])[],
+  rollout: Outcome,
+): Failure | undefined {
   const { service } = plan
-  const down = open.filter(tasks => tasks.length > 0 && !tasks.some(isTaskHealthy))
+  const down = unfinished.filter(tasks => tasks.length > 0 && !tasks.some(isTaskHealthy))
   const abandoned = down.find(tasks => !tasks.some(isTaskDesired))?.at(-1)
   const isOfRollout =
     !isRolling(service) || (plan.isMigration && (abandoned?.meta?.createdAtMs ?? 0) >= rollout.startedAtMs)
@@ -117,7 +121,7 @@ function findFailure(plan: ServicePlan, open: readonly (readonly Task[])[], roll
   const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
   const unhealthy = live.find(({ status }) => status?.initializing === false)
   if (unhealthy !== undefined) return taskFailure(unhealthy, 'keeps failing its health check')
-  const isWaiting = open.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
+  const isWaiting = unfinished.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
   const job = isWaiting ? plan.order?.failedJob : undefined
   if (job !== undefined)
     return { reason: `it waits for ${nameOf(job)}, which has failed`, taskId: rolloutOf(job).taskId }
@@ -141,8 +145,13 @@ function mayGetRoom(plan: ServicePlan): boolean {
 }
 
 /** Enforces the progress deadline of a rollout that has no rolling update. Updates enforce their own. */
-function findStall(plan: ServicePlan, open: readonly Task[], rollout: Outcome, isJob: boolean): Failure | undefined {
-  const live = open.filter(task => isTaskDesired(task) && isTaskLive(task))
+function findStall(
+  plan: ServicePlan,
+  unfinished: readonly Task[],
+  rollout: Outcome,
+  isJob: boolean,
+): Failure | undefined {
+  const live = unfinished.filter(task => isTaskDesired(task) && isTaskLive(task))
   if (isRolling(plan.service) || live.some(isJob ? isStarted : isInitializing)) return undefined
   // Restarts and scheduled runs are no progress.
   const firstTasks = plan.tasks().filter(({ restart }) => restart === undefined && plan.service.schedule === undefined)

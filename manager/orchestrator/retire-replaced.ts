@@ -13,17 +13,17 @@ import { followsStop } from './stop-gate.ts'
  * their traffic back as soon as the new version shows a failure. New tasks go on standby while their errors keep the
  * update paused.
  */
-export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]): void {
-  const withErrors = tasksWithErrors(plan, split)
-  let isSound: boolean | undefined
-  for (const each of split) {
+export function retireReplaced(plan: ServicePlan, updateSlots: readonly UpdateSlot[]): void {
+  const withErrors = tasksWithErrors(plan, updateSlots)
+  let isNewVersionHealthy: boolean | undefined
+  for (const each of updateSlots) {
     if (each.clean.length === 0) settleSuperseded(plan, each)
     const spare = each.clean.length === 0 ? undefined : retireInSlot(plan, each)
-    const standby = spare !== undefined && (isSound ??= newVersionLooksHealthy(plan)) ? spare : undefined
+    const standby = spare !== undefined && (isNewVersionHealthy ??= newVersionLooksHealthy(plan)) ? spare : undefined
     for (const { id } of each.slot.live) {
-      const [task, isIdle] = [plan.task(id), id === standby?.id || withErrors.has(id)]
-      if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== isIdle)
-        plan.update({ ...task, standby: isIdle || undefined })
+      const [task, belongsOnStandby] = [plan.task(id), id === standby?.id || withErrors.has(id)]
+      if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== belongsOnStandby)
+        plan.update({ ...task, standby: belongsOnStandby || undefined })
     }
   }
 }
@@ -45,11 +45,11 @@ function settleSuperseded(plan: ServicePlan, { dirty }: UpdateSlot): void {
  * The new tasks whose errors have paused the update, or all new tasks if most of them answer with errors. None, unless
  * an old task can take their traffic.
  */
-function tasksWithErrors(plan: ServicePlan, split: readonly UpdateSlot[]): ReadonlySet<string> {
+function tasksWithErrors(plan: ServicePlan, updateSlots: readonly UpdateSlot[]): ReadonlySet<string> {
   const { failing = [], doubted = 0 } = (hasFailedUpdate(plan.service) && plan.service.updateStatus?.responses) || {}
   if (failing.length === 0 || !plan.tasks().some(task => plan.fallback.has(task) && isTaskHealthy(task)))
     return new Set()
-  const fresh = split.flatMap(({ clean }) => clean.map(({ id }) => id))
+  const fresh = updateSlots.flatMap(({ clean }) => clean.map(({ id }) => id))
   return new Set(2 * (failing.length + doubted) > fresh.length ? fresh : failing.map(({ taskId }) => taskId))
 }
 

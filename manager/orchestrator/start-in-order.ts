@@ -51,7 +51,7 @@ function withWaitsFor({ waitsFor: _, status, ...task }: Task, waitsFor: string |
 export function followUpdates(plan: ServicePlan): void {
   const { service, order } = plan
   if (order === undefined || service.spec?.task === undefined || isJobMode(serviceMode(service))) return
-  const { followedMs } = order
+  const { dependencyUpdatedAtMs: followedMs } = order
   if (followedMs <= (service.followedUntilMs ?? 0) || hasUnfinishedUpdate(service)) return
   const predatesUpdate = (task: Task): boolean =>
     occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < followedMs

@@ -38,11 +38,11 @@ export class StopGate {
     if (!occupiesSlot(plan.task(task.id) ?? task)) return true
     const isUpdate = plan.isDirty(task) && !plan.isDirty(successor)
     const leavesGap = !isTaskServing(successor)
-    const isStartingGood = !leavesGap && plan.fallback.isNeeded && hasLastGoodSpec(plan, task)
-    const isRisk = isUpdate && !isScheduledRun(plan.service) && (plan.fallback.has(task) || isStartingGood)
+    const isNeededLastGoodTask = !leavesGap && plan.fallback.isNeeded && hasLastGoodSpec(plan, task)
+    const risksFallback = isUpdate && !isScheduledRun(plan.service) && (plan.fallback.has(task) || isNeededLastGoodTask)
     if (leavesGap && !this.#mayLeaveGap(task, successor, isUpdate)) return false
-    if (isRisk && !this.#mayRisk(task, leavesGap)) return false
-    if (isRisk) this.#count().onTrial++
+    if (risksFallback && !this.#mayRiskFallback(task, leavesGap)) return false
+    if (risksFallback) this.#count().onTrial++
     if (leavesGap && isTaskHealthy(task)) this.#count().interrupted++
     this.stopNow(task)
     const next = plan.task(successor.id) ?? successor
@@ -111,7 +111,7 @@ export class StopGate {
    * Whether an unproven version may replace this task. It gets one batch of slots, and never the old version's last
    * task, unless a single replica must stop first.
    */
-  #mayRisk(task: Task, leavesGap: boolean): boolean {
+  #mayRiskFallback(task: Task, leavesGap: boolean): boolean {
     const { service, fallback } = this.#plan
     const { total, onTrial } = this.#count()
     if (!fallback.mayStop(task)) return leavesGap && total <= 1

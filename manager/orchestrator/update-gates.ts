@@ -13,18 +13,18 @@ const FIRST_RESPONSES_MS = 3_000
 
 /** The new tasks that count as failed because of their HTTP error rate. */
 export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
-  return isChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
+  return isErrorRateChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
 }
 
 /** Whether some new tasks respond mostly with errors, but do not count as failed yet. */
 export function hasDoubtedTasks(plan: ServicePlan): boolean {
-  return isChecked(plan) && (plan.service.updateStatus?.responses?.doubted ?? 0) > 0
+  return isErrorRateChecked(plan) && (plan.service.updateStatus?.responses?.doubted ?? 0) > 0
 }
 
 /** The status message of an update that HTTP errors keep from advancing or completing; otherwise undefined. */
 export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfig): string | undefined {
   const { responses, dirtySlotsTotal = 0 } = plan.service.updateStatus ?? {}
-  if (responses === undefined || !isChecked(plan)) return undefined
+  if (responses === undefined || !isErrorRateChecked(plan)) return undefined
   const isTooMany = (tasks: number): boolean =>
     Math.min(1, tasks / Math.max(1, dirtySlotsTotal)) > config.maxFailureRatio
   const { failing, doubted } = responses
@@ -38,15 +38,17 @@ export function firstLookMs(plan: ServicePlan): number {
   return kind === 'NONE' && plan.isJudgedByResponses ? FIRST_RESPONSES_MS : 0
 }
 
-function isChecked(plan: ServicePlan): boolean {
+function isErrorRateChecked(plan: ServicePlan): boolean {
   return plan.service.updateStatus?.responses !== undefined && plan.isJudgedByResponses
 }
 
 /** The number of slots that the update may still take before it pauses. */
-export function slotsBeforePause({ service }: ServicePlan, split: readonly UpdateSlot[]): number {
+export function slotsBeforePause({ service }: ServicePlan, updateSlots: readonly UpdateSlot[]): number {
   if (!isMovingForward(service) || service.updateStatus?.isPastPause === true) return Infinity
   const { pauseAfter } = updateLabelsOf(service.spec?.annotations)
-  return pauseAfter === 0 ? Infinity : Math.max(0, pauseAfter - split.filter(({ clean }) => clean.length > 0).length)
+  return pauseAfter === 0
+    ? Infinity
+    : Math.max(0, pauseAfter - updateSlots.filter(({ clean }) => clean.length > 0).length)
 }
 
 /** Pauses the update once its new tasks have passed the monitor period, so that an early crash fails it instead. */

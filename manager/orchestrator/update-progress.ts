@@ -26,16 +26,16 @@ import { act, monitorMsOf } from './update-status.ts'
  */
 export function complete(
   plan: ServicePlan,
-  split: readonly UpdateSlot[],
+  updateSlots: readonly UpdateSlot[],
   tolerated: ReadonlySet<UpdateSlot>,
   config: EffectiveUpdateConfig,
 ): void {
   const { updateStatus, lastGood: _, ...service } = plan.service
   if (updateStatus === undefined) return
   const status = { ...updateStatus, allReplacedAtMs: updateStatus.allReplacedAtMs || plan.nowMs }
-  const open = split.filter(slot => !isSlotDone(plan, slot, monitorMsOf(config)))
+  const unfinished = updateSlots.filter(slot => !isSlotDone(plan, slot, monitorMsOf(config)))
   const isFailing = (slot: UpdateSlot): boolean => tolerated.has(slot) && !slot.clean.some(isTaskServing)
-  if (open.length > 0 && (open.length === split.length || !open.every(isFailing))) {
+  if (unfinished.length > 0 && (unfinished.length === updateSlots.length || !unfinished.every(isFailing))) {
     if (updateStatus.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
     return
   }
@@ -43,21 +43,25 @@ export function complete(
   // Keep these rollback reasons in the message, because no failed task records them.
   const keepsReason =
     isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message) ?? obstacleIn(status.message)) !== undefined
-  const skipped = plan.tasks().filter(task => occupiesSlot(task) && plan.isDirty(task) && isPaused(plan, task)).length
+  const skipped = plan
+    .tasks()
+    .filter(task => occupiesSlot(task) && plan.isDirty(task) && isOnPausedNode(plan, task)).length
   const message = [
     isRollback ? 'rollback completed' : 'update completed',
-    ...(open.length > 0 ? [`the failure of ${open.length} of ${split.length} tasks was tolerated`] : []),
+    ...(unfinished.length > 0
+      ? [`the failure of ${unfinished.length} of ${updateSlots.length} tasks was tolerated`]
+      : []),
     ...(skipped > 0 ? [`tasks on paused nodes (${skipped}) are replaced once those are active`] : []),
     ...(keepsReason ? [status.message] : []),
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.
-  const proved = split.length > 0 ? service : plan.service
+  const proved = updateSlots.length > 0 ? service : plan.service
   plan.updateService({ ...proved, updateStatus: { ...status, state, message, completedAtMs: plan.nowMs } })
 }
 
 /** Updates of global services skip paused nodes, as in Docker. */
-function isPaused(plan: ServicePlan, { nodeId }: Task): boolean {
+function isOnPausedNode(plan: ServicePlan, { nodeId }: Task): boolean {
   return plan.node(nodeId)?.spec?.availability === 'pause'
 }
 
@@ -71,11 +75,11 @@ function isSlotDone(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, monit
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has run well. */
-export function acceptWithoutUpdate(plan: ServicePlan, split: readonly UpdateSlot[]): void {
+export function acceptWithoutUpdate(plan: ServicePlan, updateSlots: readonly UpdateSlot[]): void {
   const { lastGood, ...service } = plan.service
   if (lastGood === undefined || hasUnfinishedUpdate(service)) return
   const { monitorMs } = configOf(service)
-  if (haveSameTasks(lastGood.spec, service.spec) || split.some(slot => isSlotDone(plan, slot, monitorMs)))
+  if (haveSameTasks(lastGood.spec, service.spec) || updateSlots.some(slot => isSlotDone(plan, slot, monitorMs)))
     plan.updateService(service)
 }
 
@@ -86,15 +90,15 @@ export function acceptWithoutUpdate(plan: ServicePlan, split: readonly UpdateSlo
  */
 export function enforceDeadline(
   plan: ServicePlan,
-  split: readonly UpdateSlot[],
-  own: readonly Task[],
+  updateSlots: readonly UpdateSlot[],
+  updateTasks: readonly Task[],
   awaited: string | undefined,
 ): void {
   const status = plan.service.updateStatus
-  if (status === undefined || split.some(({ clean }) => clean.some(isInitializing))) return
-  const late = split.find(({ clean }) => clean.length > 0 && !clean.some(isTaskServing))
+  if (status === undefined || updateSlots.some(({ clean }) => clean.some(isInitializing))) return
+  const late = updateSlots.find(({ clean }) => clean.length > 0 && !clean.some(isTaskServing))
   const task = late?.clean.at(-1)
-  const progressMs = own.reduce(
+  const progressMs = updateTasks.reduce(
     (ms, { meta, restart }) =>
       Math.max(ms, meta?.createdAtMs || plan.nowMs, restart?.notBeforeMs ?? 0, restart?.runningAtMs ?? 0),
     Math.max(status.startedAtMs, status.progressAtMs ?? 0, task === undefined ? 0 : reportsSinceMs(plan, task)),

@@ -79,7 +79,7 @@ export class ReadyLoop {
   readonly #options: ReadyLoopOptions
   readonly #captures = new SnapshotCaptures()
   #appliedIndex: number
-  #isStart = true
+  #isStartupCompactionPending = true
   #compactedAtMs: number
   #compaction: BegunCompaction | undefined
   #isChangingConf = false
@@ -151,7 +151,7 @@ export class ReadyLoop {
     listener.taken(ready, this.#appliedIndex)
     this.#sendAsLeader(ready)
     if (ready.snapshot !== undefined) await this.#installSnapshot(ready.snapshot, ready)
-    await log.save(ready.entries, ready.hardState, ready.mustSync, { isAwaited: this.#isAlone })
+    await log.save(ready.entries, ready.hardState, ready.mustSync, { isAwaited: this.#isOnlyVoter })
     if (signal.aborted) return
     for (const message of ready.messages) if (!LEADER_MESSAGES.has(message.type)) peers.send(message)
     for (const entry of ready.committedEntries) this.#apply(entry)
@@ -168,7 +168,7 @@ export class ReadyLoop {
   }
 
   /** Whether this node is the only voter: an append is then committed once it is flushed here. */
-  get #isAlone(): boolean {
+  get #isOnlyVoter(): boolean {
     const { tables, base } = this.#options
     const { voters } = tables.current.confState
     return voters.length === 1 && voters[0] === base.raftId
@@ -218,11 +218,11 @@ export class ReadyLoop {
     const { machine, log, compaction, clock } = this.#options
     // The first check after a start drops every entry that is not needed: an idle cluster would never reach the
     // interval.
-    const isStart = this.#isStart && this.#appliedIndex >= log.hardState.commit
+    const isStart = this.#isStartupCompactionPending && this.#appliedIndex >= log.hardState.commit
     const ageMs = clock.monotonicMs() - this.#compactedAtMs
     const { objectCount } = machine
     const point = compactionPoint(log, this.#appliedIndex, { ...compaction(), isStart, ageMs, objectCount })
-    if (isStart) this.#isStart = false
+    if (isStart) this.#isStartupCompactionPending = false
     if (point === undefined) return undefined
     this.#compactedAtMs = clock.monotonicMs()
     const begun = { point, flushed: machine.flush(), isSettled: false }

@@ -34,7 +34,7 @@ export class Ticker implements Disposable {
   readonly #electionTimeout = new AdaptiveElectionTimeout()
   #timer: Timer | undefined
   /** The number of ticks that the pending timer covers. */
-  #planned = 1
+  #scheduledTicks = 1
   #plannedAtMs = 0
   #leaderHeardAtMs = 0
   #lastIndex = 0
@@ -52,7 +52,7 @@ export class Ticker implements Disposable {
     if (log.lastIndex === this.#lastIndex && leader !== 0 && leaderTransferee === 0) return
     this.#lastIndex = log.lastIndex
     this.#quietTicks = 0
-    if (this.#planned > 1 && (role === 'leader' || leader === 0)) this.#plan(1)
+    if (this.#scheduledTicks > 1 && (role === 'leader' || leader === 0)) this.#plan(1)
   }
 
   /** Records when the leader was last heard, and how late. Call it before the Raft core gets the message. */
@@ -67,7 +67,7 @@ export class Ticker implements Disposable {
   [Symbol.dispose](): void {
     this.#timer?.cancel()
     this.#timer = undefined
-    this.#planned = 0
+    this.#scheduledTicks = 0
   }
 
   get #idleTicks(): number {
@@ -85,17 +85,17 @@ export class Ticker implements Disposable {
   }
 
   #plan(ticks: number): void {
-    if (this.#planned === 0) return
+    if (this.#scheduledTicks === 0) return
     const { clock, time } = this.#options
     this.#timer?.cancel()
-    this.#planned = ticks
+    this.#scheduledTicks = ticks
     this.#plannedAtMs = clock.monotonicMs()
     this.#timer = clock.after(ticks * time.tickMs, () => this.#wake())
   }
 
   #wake(): void {
     const { give, clock, time, objectCount } = this.#options
-    const planned = this.#planned
+    const planned = this.#scheduledTicks
     this.#ranLate(clock.monotonicMs() - this.#plannedAtMs - planned * time.tickMs)
     this.#quietTicks += planned
     give(node => {

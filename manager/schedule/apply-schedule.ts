@@ -28,8 +28,8 @@ export function isScheduled({ spec, schedule }: Service): boolean {
 
 /** Whether the service is swarm-cronjob itself, which would start each run a second time. */
 export function isSwarmCronjob({ spec }: Service): boolean {
-  const isThere = spec?.global !== undefined || replicasOf(spec) > 0
-  return isThere && OTHER_SCHEDULER.test(spec?.task?.container?.image ?? '')
+  const hasReplicas = spec?.global !== undefined || replicasOf(spec) > 0
+  return hasReplicas && OTHER_SCHEDULER.test(spec?.task?.container?.image ?? '')
 }
 
 /**
@@ -37,13 +37,14 @@ export function isSwarmCronjob({ spec }: Service): boolean {
  * Returns the same object if there is nothing to do. All state is in the service, and a run is started and recorded in
  * one write, so a new leader neither repeats nor skips one.
  */
-export function tendSchedule(view: StoreView, service: Service, nowMs: number): Service {
+export function applySchedule(view: StoreView, service: Service, nowMs: number): Service {
   const known = service.schedule
   const settings = tryScheduleLabels(service.spec?.annotations?.labels ?? {})
   if (settings === undefined) return withoutSchedule(service)
-  if (typeof settings === 'string') return stopped(service, settings)
+  if (typeof settings === 'string') return withScheduleSuspended(service, settings)
   const other = view.list('service').find(isSwarmCronjob)?.spec?.annotations?.name
-  if (other !== undefined) return stopped(service, `left to the service ${other}, which reads the same labels`)
+  if (other !== undefined)
+    return withScheduleSuspended(service, `left to the service ${other}, which reads the same labels`)
   if (known?.schedule !== settings.text || known.plannedAtMs > nowMs + CLOCK_ERROR_MS)
     return withStatus(service, planNext({ ...INITIAL_STATUS, ...known, message: '' }, settings, nowMs))
   if (known.nextRunMs === 0 || known.nextRunMs > nowMs) return service
@@ -96,7 +97,7 @@ function planNext(status: ScheduleStatus, settings: ScheduleSettings, nowMs: num
   return { ...status, schedule: settings.text, nextRunMs: nextRunMs ?? 0, plannedAtMs: nowMs }
 }
 
-function stopped(service: Service, message: string): Service {
+function withScheduleSuspended(service: Service, message: string): Service {
   const known = service.schedule
   if (known?.schedule === '' && known.message === message) return service
   return withStatus(service, { ...INITIAL_STATUS, lastRunMs: known?.lastRunMs ?? 0, message })

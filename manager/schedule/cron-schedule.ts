@@ -27,8 +27,8 @@ function intervalSchedule(text: string, period: string): Schedule {
   const periodNs = parseDurationNs(period.trim())
   if (periodNs === undefined || periodNs <= 0)
     throw badSchedule(text, `"${period}" is not a duration such as 90s or 1h30m`)
-  const periodMs = Math.max(SECOND_MS, toSecond(periodNs / 1e6))
-  return afterMs => toSecond(afterMs) + periodMs
+  const periodMs = Math.max(SECOND_MS, floorToSecond(periodNs / 1e6))
+  return afterMs => floorToSecond(afterMs) + periodMs
 }
 
 /**
@@ -64,7 +64,7 @@ function isZone(name: string): boolean {
   }
 }
 
-function toSecond(ms: number): number {
+function floorToSecond(ms: number): number {
   return ms - (ms % SECOND_MS)
 }
 

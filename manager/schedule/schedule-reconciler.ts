@@ -1,6 +1,6 @@
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { isScheduled, isSwarmCronjob, tendSchedule } from './apply-schedule.ts'
+import { isScheduled, isSwarmCronjob, applySchedule } from './apply-schedule.ts'
 
 /** Starts the runs of services with a schedule in their labels. Key: a service id. */
 export class ScheduleReconciler implements Reconciler {
@@ -9,7 +9,7 @@ export class ScheduleReconciler implements Reconciler {
   decide(view: StoreView, key: string, nowMs: number): Decision {
     const service = view.get('service', key)
     if (service === undefined) return { writes: [] }
-    const updated = tendSchedule(view, service, nowMs)
+    const updated = applySchedule(view, service, nowMs)
     const nextRunMs = updated.schedule?.nextRunMs ?? 0
     return {
       writes: updated === service ? [] : [{ action: 'update', kind: 'service', object: updated }],

@@ -29,7 +29,7 @@ export function bindVolumes(
   const writes: StoreWrite[] = []
   const ids: string[] = []
   const present = needs.flatMap(({ name }) => view.volumesNamed(name).filter(({ nodeId }) => nodeId === node.id))
-  const named = withRecordedHostname(view, task, present)
+  const taskWithHostname = withRecordedHostname(view, task, present)
   for (const [index, { name, homes, doubt }] of needs.entries()) {
     const isElsewhere = homes.length > 0 && !homes.some(home => home.nodeId === node.id)
     if ((isElsewhere || doubt !== undefined) && !isRunning) return undefined
@@ -49,16 +49,23 @@ export function bindVolumes(
       writes.push({
         action: 'create',
         kind: 'volume',
-        object: { ...withHostnameOf(volume, named), users: [user], ...(all.length > 0 && { isSecondary: true }) },
+        object: {
+          ...withHostnameOf(volume, taskWithHostname),
+          users: [user],
+          ...(all.length > 0 && { isSecondary: true }),
+        },
       })
       ids.push(volume.id)
       continue
     }
     ids.push(known.id)
-    const next = withHostnameOf(isJoining ? { ...known, users: [...known.users.filter(stays), user] } : known, named)
+    const next = withHostnameOf(
+      isJoining ? { ...known, users: [...known.users.filter(stays), user] } : known,
+      taskWithHostname,
+    )
     if (next !== known) writes.push(update(next))
   }
-  return { task: { ...named, volumes: { note: '', ...task.volumes, ids } }, writes }
+  return { task: { ...taskWithHostname, volumes: { note: '', ...task.volumes, ids } }, writes }
 }
 
 function update(object: Volume): StoreWrite {

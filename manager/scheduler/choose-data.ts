@@ -47,9 +47,9 @@ export interface DataChoice {
 export function chooseData(facts: DataFacts): DataChoice {
   const { recorded, user, replicas } = facts
   if (recorded.length === 0) return chooseFound(facts)
-  const own = recorded.filter(({ users }) => users.some(each => isSameUser(each, user)))
-  if (own.length === 0) return chooseRecorded(facts)
-  return replicas > 1 || recorded.some(isPrimary) ? { homes: own } : askAboutLeftovers(facts, recorded)
+  const usedBySlot = recorded.filter(({ users }) => users.some(each => isSameUser(each, user)))
+  if (usedBySlot.length === 0) return chooseRecorded(facts)
+  return replicas > 1 || recorded.some(isPrimary) ? { homes: usedBySlot } : askAboutLeftovers(facts, recorded)
 }
 
 /** For a slot that has not used a volume of this name: it joins the data of other slots or services. */
@@ -81,8 +81,8 @@ function chooseFound(facts: DataFacts): DataChoice {
   if (unheard.length > 0) return doubt(whyUnheard(name, unheard))
   const found = facts.found()
   const filled = found.filter(({ isEmpty }) => !isEmpty)
-  const open = filled.filter(facts.meetsConstraints)
-  if (open.length > 0) return eachGetsReplica(facts, open) ? { homes: open } : askWhichNode(facts, open)
+  const eligible = filled.filter(facts.meetsConstraints)
+  if (eligible.length > 0) return eachGetsReplica(facts, eligible) ? { homes: eligible } : askWhichNode(facts, eligible)
   if (filled.length > 0)
     return doubt(
       `data of volume ${name} is on ${nodeList(filled)}, which the service's constraints exclude; ` +
@@ -112,8 +112,10 @@ function best(homes: readonly Home[]): DataChoice {
 }
 
 function askWhichNode({ name, replicas }: DataFacts, homes: readonly Home[]): DataChoice {
-  const any = replicas > 1 ? `, or let each replica use its node's with the label ${FOLLOW_LABEL}=never` : ''
-  return doubt(`${nodeList(homes)} each have a volume ${name}; choose one with \`${useCommand(name, 'NODE')}\`${any}`)
+  const replicaHint = replicas > 1 ? `, or let each replica use its node's with the label ${FOLLOW_LABEL}=never` : ''
+  return doubt(
+    `${nodeList(homes)} each have a volume ${name}; choose one with \`${useCommand(name, 'NODE')}\`${replicaHint}`,
+  )
 }
 
 function askAboutLeftovers({ name }: DataFacts, homes: readonly Home[]): DataChoice {

@@ -48,8 +48,8 @@ export function chooseMove(
     total: [...load.services()].reduce((sum, [id, count]) => sum + (counts(id) ? count : 0), 0),
   }))
   for (const place of places) scorer.count(place)
-  const open = places.filter(({ load }) => isOpen(load) && isFit(filters, load))
-  const best = bestByBranch(open, scorer)
+  const candidates = places.filter(({ load }) => isOpen(load) && isFit(filters, load))
+  const best = bestByBranch(candidates, scorer)
   const byNode = new Map(tasks.map(task => [task.nodeId, task]))
   let found: { readonly from: Place; readonly to: Place; readonly gain: readonly number[] } | undefined
   for (const from of places) {
@@ -74,9 +74,9 @@ function pathsOf(load: NodeLoad, levels: readonly TreeLevel[]): readonly string[
 }
 
 /** For each branch, the node that the scheduler would choose. */
-function bestByBranch(open: readonly Place[], scorer: BalanceScorer): ReadonlyMap<string, Place> {
+function bestByBranch(candidates: readonly Place[], scorer: BalanceScorer): ReadonlyMap<string, Place> {
   const best = new Map<string, Place>()
-  for (const place of open) {
+  for (const place of candidates) {
     for (const path of place.paths) {
       const other = best.get(path)
       if (other === undefined || compare(scorer.weight(place), scorer.weight(other)) < 0) best.set(path, place)
@@ -103,14 +103,18 @@ class BalanceScorer {
 
   weight(place: Place): readonly number[] {
     const { load } = place
-    return [...this.#levels.map((_, at) => this.#branch(place, at)), load.tasksOfService(this.#serviceId), place.total]
+    return [
+      ...this.#levels.map((_, at) => this.#branchWeight(place, at)),
+      load.tasksOfService(this.#serviceId),
+      place.total,
+    ]
   }
 
   /** The growth of the sum of squares, for each criterion, if a task moves from one node to the other. */
   change(from: Place, to: Place): readonly number[] {
     const branches = this.#levels.map(({ preferred, isVolatile = false }, at) => {
       if (from.paths[at + 1] === to.paths[at + 1]) return 0
-      const difference = this.#branch(to, at) - this.#branch(from, at)
+      const difference = this.#branchWeight(to, at) - this.#branchWeight(from, at)
       if (preferred === undefined) return 2 * (difference + 1)
       return isVolatile ? Math.max(0, difference) : difference
     })
@@ -119,7 +123,7 @@ class BalanceScorer {
   }
 
   /** Tasks in the node's branch at a level; for a preferred branch, 0 if the node is in it and else 1. */
-  #branch({ paths }: Place, at: number): number {
+  #branchWeight({ paths }: Place, at: number): number {
     const path = paths[at + 1] ?? ''
     const preferred = this.#levels[at]?.preferred
     return preferred === undefined ? (this.#tasks.get(path) ?? 0) : Number(!path.endsWith(`\n${preferred}`))

@@ -114,7 +114,7 @@ export class ClusterVolumeUsage {
     if (plugin === undefined)
       return nodeSpecificObstacle(`needs the CSI plugin ${volume.spec?.driver?.name ?? ''}, which is missing`)
     const topologies = volume.info?.topology ?? []
-    if (topologies.length > 0 && !topologies.some(topology => isWithin(plugin.topology, topology)))
+    if (topologies.length > 0 && !topologies.some(topology => matchesTopology(plugin.topology, topology)))
       return nodeSpecificObstacle('is outside the topology')
     if (plugin.volumesMax === 0) return undefined
     const others = this.#view
@@ -187,7 +187,7 @@ function stateObstacle({ spec, info, isRemoved, failure }: ClusterVolume, mount:
 }
 
 /** Whether the node has all segments of the volume's topology. CSI's keys are case-insensitive. */
-function isWithin(node: Topology | undefined, volume: Topology): boolean {
+function matchesTopology(node: Topology | undefined, volume: Topology): boolean {
   const own = new Map(Object.entries(node?.segments ?? {}).map(([key, value]) => [key.toLowerCase(), value]))
   return Object.entries(volume.segments).every(([key, value]) => own.get(key.toLowerCase()) === value)
 }

@@ -35,7 +35,7 @@ export function unheardCopyHolder(view: StoreView, inventories: VolumeInventorie
 }
 
 /** Why no task may have the volume now, with what a user can do; undefined if one may. */
-export function whyClosed(view: StoreView, inventories: VolumeInventories, volume: Volume): string | undefined {
+export function whyVolumeBlocked(view: StoreView, inventories: VolumeInventories, volume: Volume): string | undefined {
   const name = volumeName(volume)
   const node = view.get('node', volume.nodeId)
   const why = whyUnavailable(withReachableCopies(view, volume), node, view.volumesNamed(name).length > 1)

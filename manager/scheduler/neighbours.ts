@@ -12,7 +12,7 @@ type Counts = Map<string, number>
 export class Neighbours {
   readonly #loads: ReadonlyMap<string, NodeLoad>
   /** Keyed by label, then by its value. */
-  readonly #places = new Map<string, Map<string, Counts>>()
+  readonly #domains = new Map<string, Map<string, Counts>>()
   #total: Counts | undefined
 
   constructor(loads: ReadonlyMap<string, NodeLoad>) {
@@ -20,9 +20,9 @@ export class Neighbours {
   }
 
   /** @param topologyLabel the node label whose value groups nodes, or "" for the node alone */
-  count(load: NodeLoad, within: string, serviceId: string): number {
-    if (within === '') return load.tasksOfService(serviceId)
-    return this.#placesOf(within).get(placeOf(load.node, within))?.get(serviceId) ?? 0
+  count(load: NodeLoad, topologyLabel: string, serviceId: string): number {
+    if (topologyLabel === '') return load.tasksOfService(serviceId)
+    return this.#domainsOf(topologyLabel).get(domainOf(load.node, topologyLabel))?.get(serviceId) ?? 0
   }
 
   /** Tasks of the service on all nodes. */
@@ -34,8 +34,8 @@ export class Neighbours {
   /** Counts a task that was placed on a node, or with -1 one that leaves it. */
   add(load: NodeLoad, serviceId: string, times: 1 | -1 = 1): void {
     if (this.#total !== undefined) addTo(this.#total, serviceId, times)
-    for (const [label, places] of this.#places) {
-      const counts = places.get(placeOf(load.node, label))
+    for (const [label, domains] of this.#domains) {
+      const counts = domains.get(domainOf(load.node, label))
       if (counts !== undefined) addTo(counts, serviceId, times)
     }
   }
@@ -46,23 +46,23 @@ export class Neighbours {
     return total
   }
 
-  #placesOf(label: string): Map<string, Counts> {
-    const known = this.#places.get(label)
+  #domainsOf(label: string): Map<string, Counts> {
+    const known = this.#domains.get(label)
     if (known !== undefined) return known
-    const places = new Map<string, Counts>()
+    const domains = new Map<string, Counts>()
     for (const load of this.#loads.values()) {
-      const place = placeOf(load.node, label)
-      const counts: Counts = places.get(place) ?? new Map<string, number>()
-      places.set(place, counts)
+      const domain = domainOf(load.node, label)
+      const counts: Counts = domains.get(domain) ?? new Map<string, number>()
+      domains.set(domain, counts)
       for (const [id, tasks] of load.services()) addTo(counts, id, tasks)
     }
-    this.#places.set(label, places)
-    return places
+    this.#domains.set(label, domains)
+    return domains
   }
 }
 
 /** The node's topology domain for the label. Each node without the label is its own domain. */
-function placeOf(node: Node, label: string): string {
+function domainOf(node: Node, label: string): string {
   const value = nodeReader(label)?.(node) ?? ''
   return value === '' ? `node ${node.id}` : `value ${value}`
 }

@@ -28,7 +28,7 @@ export function oneOffFilters(
       // A task on the volume would make the move fail.
       if (view.volumesNamed(name).some(({ nodeId, move }) => nodeId === node.id && move !== undefined))
         return `volume ${name} is being moved or restored`
-      if (sticky.includes(name) || inventories.isForeign(name)) return []
+      if (sticky.includes(name) || inventories.hasCustomDriver(name)) return []
       return whyNotItsData(view, inventories, { name, node, isPinned }) ?? []
     })
   return [

@@ -51,7 +51,7 @@ export function predecessorsOf(view: StoreView, pending: readonly Task[]): Prede
  * @param filters the filters of the tasks' group
  */
 export function createExclusionCheck(filters: readonly Filter[], context: ExclusionContext): (task: Task) => boolean {
-  let waits: boolean | undefined
+  let isRoomComingFree: boolean | undefined
   return task => {
     const { restart, nodeId } = task
     const old = context.predecessors.get(task.id)
@@ -64,8 +64,8 @@ export function createExclusionCheck(filters: readonly Filter[], context: Exclus
     if (!filters.some(filter => EXCLUSIVE_FILTERS.has(filter.name) && !filter.isFit(load))) return false
     // A task that was created for one node fits only there.
     if (nodeId !== '') return nodeId === old.nodeId && isFitWithout([old], filters, context.loads)
-    waits ??= isFitWithout(leavingTasks(task.serviceId, context), filters, context.loads)
-    return !waits && isFitWithout([old], filters, context.loads)
+    isRoomComingFree ??= isFitWithout(leavingTasks(task.serviceId, context), filters, context.loads)
+    return !isRoomComingFree && isFitWithout([old], filters, context.loads)
   }
 }
 

@@ -29,7 +29,7 @@ export class Rebalancer implements Reconciler {
   decide(view: StoreView, _key: string, nowMs: number): Decision {
     const services = view.list('service').filter(service => rebalanceMsOf(service, view.cluster()) !== undefined)
     if (services.some(({ id }) => view.tasksOfService(id).some(isMoving))) return { writes: [] }
-    const run = new Run(view, nowMs)
+    const run = new RebalancePass(view, nowMs)
     for (const service of services) {
       const move = run.moveOf(service)
       if (move === undefined) continue
@@ -74,7 +74,7 @@ interface ClusterSnapshot {
 }
 
 /** One check of all services, with cached data that several of them need. */
-class Run {
+class RebalancePass {
   readonly #view: StoreView
   readonly #nowMs: number
   #snapshot: ClusterSnapshot | undefined
@@ -94,11 +94,11 @@ class Run {
     // A task made for a move that ended before it replaced the old one: the move failed.
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(task => task.meta?.updatedAtMs ?? 0)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
-    const { loads, surroundings, transientIds: passingIds } = (this.#snapshot ??= this.#takeSnapshot())
+    const { loads, surroundings, transientIds: transientServiceIds } = (this.#snapshot ??= this.#takeSnapshot())
     if (surroundings.services.isAffinityTarget(service)) return undefined
     return chooseMove(live, loads.values(), surroundings, {
       isOpen: ({ node }) => node.status?.state === 'ready' && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs),
-      counts: id => id === service.id || !passingIds.has(id),
+      counts: id => id === service.id || !transientServiceIds.has(id),
     })
   }
 

@@ -32,10 +32,10 @@ export class ServiceConstraints {
       .list('service')
       .flatMap(service => ownConstraints(service).map(constraint => ({ service, constraint })))
       .filter(({ constraint }) => !isNear(constraint))
-    const asked = this.#keepAway.length === 0 ? undefined : this.#view.get('service', task.serviceId)
-    if (asked === undefined) return []
+    const taskService = this.#keepAway.length === 0 ? undefined : this.#view.get('service', task.serviceId)
+    if (taskService === undefined) return []
     return this.#keepAway.filter(
-      ({ service, constraint }) => service.id !== asked.id && refersTo(constraint, asked, service),
+      ({ service, constraint }) => service.id !== taskService.id && refersTo(constraint, taskService, service),
     )
   }
 
@@ -74,10 +74,10 @@ export class ServiceConstraints {
     return search(serviceId) ? path : []
   }
 
-  #idsFor(constraint: Constraint, asking: Service | undefined): readonly string[] {
+  #idsFor(constraint: Constraint, constraintOwner: Service | undefined): readonly string[] {
     return this.#view
       .list('service')
-      .filter(service => refersTo(constraint, service, asking))
+      .filter(service => refersTo(constraint, service, constraintOwner))
       .map(({ id }) => id)
   }
 }
@@ -101,7 +101,11 @@ export function isNear({ operator }: Constraint): boolean {
 }
 
 /** Whether the constraint refers to the service. Within a stack, short names match too. */
-function refersTo({ key, operator, values }: Constraint, service: Service, asking: Service | undefined): boolean {
+function refersTo(
+  { key, operator, values }: Constraint,
+  service: Service,
+  constraintOwner: Service | undefined,
+): boolean {
   const annotations = service.spec?.annotations
   const matches =
     operator === 'in' || operator === 'not in'
@@ -112,6 +116,6 @@ function refersTo({ key, operator, values }: Constraint, service: Service, askin
     return label !== undefined && matches(label)
   }
   const name = annotations?.name ?? ''
-  const stack = stackOf(asking?.spec?.annotations)
+  const stack = stackOf(constraintOwner?.spec?.annotations)
   return matches(name) || (stack !== undefined && stackOf(annotations) === stack && matches(nameInStack(stack, name)))
 }

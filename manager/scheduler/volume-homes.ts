@@ -15,7 +15,7 @@ import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventor
 import { activeSlots, areVolumesSupported, hostOfVolume, userOf } from '../store/volume-records.ts'
 import { chooseData, type DataChoice, type DataFacts, type Home } from './choose-data.ts'
 import type { Filter } from './filter.ts'
-import { hostOf, unheardNodes, whyClosed } from './found-data.ts'
+import { hostOf, unheardNodes, whyVolumeBlocked } from './found-data.ts'
 import type { NodeLoad } from './node-load.ts'
 import { oneOffFilters } from './one-off-filters.ts'
 import { tiedTo, type TiedServices } from './project-volumes.ts'
@@ -40,7 +40,7 @@ export class VolumeHomes {
   #services: ReadonlyMap<string, ReadonlySet<string>> | undefined
   readonly #tied = new Map<string, TiedServices | undefined>()
   #unheard: ReturnType<DataFacts['unheard']> | undefined
-  #areSupported: boolean | undefined
+  #supportsStickyVolumes: boolean | undefined
 
   constructor(view: StoreView, inventories: VolumeInventories = NO_INVENTORIES) {
     this.#view = view
@@ -52,8 +52,11 @@ export class VolumeHomes {
     if (service === undefined) return []
     return stickyMounts(service, task).flatMap(mount => {
       const { name } = mount
-      const isNew = this.#view.volumesNamed(name).length === 0
-      if (isNew && (this.#inventories.isForeign(name) || !(this.#areSupported ??= areVolumesSupported(this.#view))))
+      const hasNoRecord = this.#view.volumesNamed(name).length === 0
+      if (
+        hasNoRecord &&
+        (this.#inventories.hasCustomDriver(name) || !(this.#supportsStickyVolumes ??= areVolumesSupported(this.#view)))
+      )
         return []
       const choice = chooseData(this.#factsOf(service, task, mount))
       if (choice.homes.length > 0) return { name, ...choice }
@@ -80,8 +83,8 @@ export class VolumeHomes {
   }
 
   /** Why the home's volume cannot be used now; undefined if it can. */
-  whyClosed({ volume }: Home): string | undefined {
-    return volume === undefined ? undefined : whyClosed(this.#view, this.#inventories, volume)
+  whyBlocked({ volume }: Home): string | undefined {
+    return volume === undefined ? undefined : whyVolumeBlocked(this.#view, this.#inventories, volume)
   }
 
   /** Admits the nodes where the task finds all its data; undefined without sticky volumes. */
@@ -95,7 +98,7 @@ export class VolumeHomes {
         const home = (need.homes.length > 0 ? need.homes : this.#homesOf(need.name)).find(
           each => each.nodeId === nodeId,
         )
-        if (home !== undefined) return this.whyClosed(home) ?? []
+        if (home !== undefined) return this.whyBlocked(home) ?? []
         return need.homes.length > 0 ? whereIs(need) : isPlaced ? [] : (this.#whyApart(need, nodeId) ?? [])
       })
     return {
@@ -208,8 +211,8 @@ export function explainVolumes(
   const doubt = needs.find(need => need.doubt !== undefined)?.doubt
   if (doubt !== undefined) return doubt
   const bound = needs.filter(need => need.homes.length > 0)
-  for (const { homes: own } of bound) {
-    const reasons = own.map(home => homes.whyClosed(home))
+  for (const { homes: homesOfNeed } of bound) {
+    const reasons = homesOfNeed.map(home => homes.whyBlocked(home))
     if (reasons[0] !== undefined && !reasons.includes(undefined)) return reasons[0]
   }
   const [first] = bound

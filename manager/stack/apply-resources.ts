@@ -34,7 +34,7 @@ export function applyBlob(tx: StoreTx, kind: BlobKind, wanted: BlobSpec, newId: 
     if (existing === undefined) {
       if (kind === 'secret') createSecret(tx, newId, wanted)
       else createConfig(tx, newId, wanted)
-      return stackChange({ kind, action: 'create', id: newId, name, after: shown(kind, wanted) })
+      return stackChange({ kind, action: 'create', id: newId, name, after: displaySpec(kind, wanted) })
     }
     const { spec } = existing
     // Clients never get a secret's data, so a spec without data keeps it.
@@ -47,8 +47,8 @@ export function applyBlob(tx: StoreTx, kind: BlobKind, wanted: BlobSpec, newId: 
       action: 'update',
       id,
       name,
-      before: shown(kind, spec),
-      after: shown(kind, asked),
+      before: displaySpec(kind, spec),
+      after: displaySpec(kind, asked),
       dataChanged: !isSameContent({ ...spec, annotations: undefined }, { ...asked, annotations: undefined }),
     })
   })
@@ -63,7 +63,7 @@ function updateRequest(kind: BlobKind, id: string, version: number, spec: BlobSp
 }
 
 /** Config data is shown up to a limit; secret data never. */
-function shown(kind: BlobKind, spec: BlobSpec | undefined): ObjectSpec {
+function displaySpec(kind: BlobKind, spec: BlobSpec | undefined): ObjectSpec {
   const isShown = kind === 'config' && (spec?.data.length ?? 0) <= SHOWN_BYTES_MAX
   return { [kind]: isShown || spec === undefined ? spec : { ...spec, data: new Uint8Array() } }
 }
@@ -90,12 +90,13 @@ export function applyNetwork(tx: StoreTx, wanted: NetworkSpec, newId: string): S
     withErrorPrefix(`network ${name}`, () => createNetwork(tx, newId, wanted))
     return stackChange({ kind: 'network', action: 'create', id: newId, name, after: { network: wanted } })
   }
-  const other = networkDifferences(existing.spec, wanted)
+  const differences = networkDifferences(existing.spec, wanted)
   const problems =
-    other.length === 0
+    differences.length === 0
       ? []
       : [
-          `the network exists with another ${other.join(', ')}, which stays: to change it, remove the stack and ` +
+          `the network exists with another ${differences.join(', ')}, which stays: to change it, ` +
+            `remove the stack and ` +
             'deploy it again',
         ]
   return stackChange({ kind: 'network', action: 'none', id: existing.id, name, problems })

@@ -39,21 +39,21 @@ export function applyServices(
   nowMs: number,
 ): readonly StackChange[] {
   const byName = new Map(existing.map(service => [nameOf(service).toLowerCase(), service]))
-  const ofSpec = (spec: ServiceSpec): Service | undefined => byName.get(nameOf({ spec }).toLowerCase())
+  const existingServiceFor = (spec: ServiceSpec): Service | undefined => byName.get(nameOf({ spec }).toLowerCase())
   for (const spec of wanted) {
-    const service = ofSpec(spec)
+    const service = existingServiceFor(spec)
     if (service !== undefined) giveUpPorts(tx, service, spec, wanted)
   }
-  const known = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
+  const earlierSharingProblems = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
   const routes = new ServiceRoutes()
   const planned = new Map<string, Service>()
   for (const spec of wanted) {
-    const service = ofSpec(spec)
+    const service = existingServiceFor(spec)
     if (service !== undefined)
       planned.set(service.id, routes.withTimes({ ...service, spec }, service, tx.cluster(), nowMs))
   }
   const changes = wanted.map(spec => {
-    const service = ofSpec(spec)
+    const service = existingServiceFor(spec)
     const resolved = withBlobIds(spec, blobIdOf)
     return withErrorPrefix(`service ${nameOf({ spec })}`, () =>
       service === undefined
@@ -67,7 +67,7 @@ export function applyServices(
     if (service === undefined) return change
     withErrorPrefix(`service ${change.name}`, () => {
       refuseWaitingForItself(tx, service)
-      refuseBadSharing(tx, service.id, known, leftBehind)
+      refuseBadSharing(tx, service.id, earlierSharingProblems, leftBehind)
     })
     return { ...change, problems: [...change.problems, ...serviceWarnings(tx, tx.hooks, service, nowMs, routes)] }
   })

@@ -68,11 +68,11 @@ export function applyStack(
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
-  const kept = (spec: ServiceSpec): ServiceSpec => {
+  const specToDeploy = (spec: ServiceSpec): ServiceSpec => {
     const present = tx.findByName('service', nameOf({ spec }))
     return withHeldReplicas(adjustedSpec(tx, spec, present), present)
   }
-  const restored = (spec: ServiceSpec): ServiceSpec => {
+  const specToRestore = (spec: ServiceSpec): ServiceSpec => {
     const source = sourceOf(nameOf({ spec }))
     return source === undefined
       ? spec
@@ -85,7 +85,7 @@ export function applyStack(
   changes.push(
     ...applyServices(
       tx,
-      revision === undefined ? content.services.map(kept) : content.services.map(restored),
+      revision === undefined ? content.services.map(specToDeploy) : content.services.map(specToRestore),
       { existing: services, leftBehind: orphans.map(({ id }) => id), blobIdOf },
       nextId,
       nowMs,
@@ -134,8 +134,10 @@ function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: S
   if (request.afterFailure !== true && failed?.unconfirmed !== true) return spec
   const deployed = failed?.services.find(each => nameOf({ spec: each }) === name)
   const present = view.findByName('service', name)
-  const isBystander = request.afterFailure === true && failed?.outcome !== undefined && !failed.awaited.includes(name)
-  if (isBystander && present !== undefined && !hasSpecOf(view, failed, present)) return askedSpec(view, present) ?? spec
+  const isUnaffectedByFailure =
+    request.afterFailure === true && failed?.outcome !== undefined && !failed.awaited.includes(name)
+  if (isUnaffectedByFailure && present !== undefined && !hasSpecOf(view, failed, present))
+    return askedSpec(view, present) ?? spec
   const { replicated } = present?.spec ?? {}
   const isScaled =
     deployed !== undefined && replicated !== undefined && replicated.replicas !== deployed.replicated?.replicas
@@ -194,17 +196,17 @@ function contentOf(view: StoreView, name: string, revision: StackRevision): Stac
 
 /** Adds the stack's label, by which the stock CLI recognises its objects too. */
 function labelled(content: StackContent | undefined, stack: string): StackContent {
-  const own = <T extends { readonly annotations?: Annotations }>(spec: T): T => {
+  const withStackLabel = <T extends { readonly annotations?: Annotations }>(spec: T): T => {
     const { name = '', labels = {} } = spec.annotations ?? {}
     return { ...spec, annotations: { name, labels: { ...labels, [STACK_LABEL]: stack } } }
   }
   const { networks = [], secrets = [], configs = [], services = [], file = '', commit, origin } = content ?? {}
   return {
-    networks: networks.map(own),
-    secrets: secrets.map(own),
-    configs: configs.map(own),
-    clusterVolumes: (content?.clusterVolumes ?? []).map(own),
-    services: services.map(own),
+    networks: networks.map(withStackLabel),
+    secrets: secrets.map(withStackLabel),
+    configs: configs.map(withStackLabel),
+    clusterVolumes: (content?.clusterVolumes ?? []).map(withStackLabel),
+    services: services.map(withStackLabel),
     skippedServices: content?.skippedServices ?? [],
     file,
     ...(commit !== undefined && { commit }),

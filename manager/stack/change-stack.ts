@@ -74,10 +74,10 @@ function policyOf(
   { watched, onFailure, deployer }: ChangeStackRequest,
 ): Pick<StackRevision, 'unconfirmed' | 'onFailure'> {
   // An older manager that takes the lead would not roll back, so the client does.
-  const isKept = onFailure !== undefined && managersWithout(view, 'outcomes').length === 0
+  const leaderRollsBack = onFailure !== undefined && managersWithout(view, 'outcomes').length === 0
   return {
     unconfirmed: watched,
-    onFailure: isKept ? { ...onFailure, deployerStacks: deployer?.stacks ?? [] } : undefined,
+    onFailure: leaderRollsBack ? { ...onFailure, deployerStacks: deployer?.stacks ?? [] } : undefined,
   }
 }
 

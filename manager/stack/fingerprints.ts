@@ -49,11 +49,11 @@ function userControlledFields(given: ServiceSpec): unknown {
   const spec = { ...plain, task: plain.task && { ...plain.task, container } }
   const { task, annotations } = spec
   const labels = annotations?.labels ?? {}
-  const isScaled = (tryAutoscaleLabels(spec) ?? tryScheduleLabels(labels)) !== undefined
+  const isScaledByCluster = (tryAutoscaleLabels(spec) ?? tryScheduleLabels(labels)) !== undefined
   const anyImage = { container: { ...task?.container, image: '' }, placement: { ...task?.placement, platforms: [] } }
   return {
     ...spec,
-    ...(isScaled && { replicated: undefined, replicatedJob: undefined }),
+    ...(isScaledByCluster && { replicated: undefined, replicatedJob: undefined }),
     ...(hasUpdatedImage(given) && { task: { ...task, ...anyImage } }),
   }
 }
@@ -62,11 +62,12 @@ function userControlledFields(given: ServiceSpec): unknown {
 function hasUpdatedImage(spec: ServiceSpec): boolean {
   const policy = imagePolicyOf(spec)
   if (policy?.updates !== true) return false
-  const file = orReason(() => parseReference(spec.annotations?.labels[STACK_IMAGE_LABEL] ?? ''))
-  if (typeof file === 'string') return true
+  const imageInStackFile = orReason(() => parseReference(spec.annotations?.labels[STACK_IMAGE_LABEL] ?? ''))
+  if (typeof imageInStackFile === 'string') return true
   const { repository, tag } = policy.image
-  const isAllowed = tag === (file.tag ?? 'latest') || (policy.range !== undefined && isInRange(tag, policy.range))
-  return isAllowed && repository === file.repository
+  const isAllowed =
+    tag === (imageInStackFile.tag ?? 'latest') || (policy.range !== undefined && isInRange(tag, policy.range))
+  return isAllowed && repository === imageInStackFile.repository
 }
 
 function sortKeys(_key: string, value: unknown): unknown {

@@ -71,7 +71,7 @@ export function newVolumes(
     for (const { source: name } of plainVolumeMounts(service, service.spec?.task)) {
       const holders = inventories.holdersOf(name)
       const hasData = view.volumesNamed(name).length > 0 || holders.some(id => !inventories.isEmpty(name, id))
-      if (hasData || inventories.isForeign(name) || name.includes('{{') || found.get(name)?.nodeId) continue
+      if (hasData || inventories.hasCustomDriver(name) || name.includes('{{') || found.get(name)?.nodeId) continue
       found.set(name, { name, nodeId, hostname, exists: holders.length > 0 })
     }
   }

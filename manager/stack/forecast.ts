@@ -95,7 +95,7 @@ function sizeOf(view: StoreView, service: Service): number {
   if (mode === 'replicated') return replicasOf(service.spec)
   return mode === 'replicated-job'
     ? jobSizeOf(service.spec?.replicatedJob).maxConcurrent
-    : openNodes(view, service).length
+    : eligibleNodes(view, service).length
 }
 
 function missingTasks(
@@ -108,7 +108,7 @@ function missingTasks(
   const isByNode = service.spec?.global !== undefined || service.spec?.globalJob !== undefined
   const taken = new Set(staying.map(task => task.nodeId))
   const places = isByNode
-    ? openNodes(view, service)
+    ? eligibleNodes(view, service)
         .filter(({ id }) => !taken.has(id))
         .map(({ id }) => id)
     : Array.from({ length: Math.max(0, sizeOf(view, service) - staying.length) }, () => '')
@@ -128,15 +128,15 @@ function missingTasks(
 
 function hasNoNode(view: StoreView, serviceId: string): boolean {
   const service = view.get('service', serviceId)
-  return service?.spec?.global !== undefined && openNodes(view, service).length === 0
+  return service?.spec?.global !== undefined && eligibleNodes(view, service).length === 0
 }
 
-function openNodes(view: StoreView, service: Service): readonly Node[] {
+function eligibleNodes(view: StoreView, service: Service): readonly Node[] {
   const isMet = compileConstraints(service.spec?.task?.placement?.constraints)
   return view.list('node').filter(node => isNodeOpen(node) && isMet(node))
 }
 
 function count(counts: Map<string, Map<string, number>>, serviceId: string, key: string): void {
-  const own = counts.get(serviceId) ?? new Map<string, number>()
-  counts.set(serviceId, own.set(key, (own.get(key) ?? 0) + 1))
+  const serviceCounts = counts.get(serviceId) ?? new Map<string, number>()
+  counts.set(serviceId, serviceCounts.set(key, (serviceCounts.get(key) ?? 0) + 1))
 }

@@ -43,9 +43,9 @@ export function heldJob(spec: ServiceSpec): ServiceSpec {
 /** Restores the replica count that a rollback took from a job. A file without `replicas` would leave it at zero. */
 export function withHeldReplicas(spec: ServiceSpec, present: Service | undefined): ServiceSpec {
   const replicas = Number(present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL])
-  const isOpen = spec.replicated !== undefined && spec.replicated.replicas === undefined
+  const omitsReplicas = spec.replicated !== undefined && spec.replicated.replicas === undefined
   const isHeld = present?.spec?.replicated?.replicas === 0
-  return isOpen && isHeld && Number.isSafeInteger(replicas) && replicas > 0
+  return omitsReplicas && isHeld && Number.isSafeInteger(replicas) && replicas > 0
     ? { ...spec, replicated: { replicas } }
     : spec
 }

@@ -7,7 +7,7 @@ import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import { endedRevision, judgeRevision, stateIn, withLaterProofs } from '../control/revision-outcome.ts'
+import { endedRevision, judgeRevision, stateIn, withUpdatedUnproven } from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
 import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
@@ -92,7 +92,7 @@ export class StackReconciler implements Reconciler {
 
   /** Advances the newest revision towards its outcome. @returns undefined if other changes may be recorded now */
   #advanceRevision(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
-    const revisions = stack.revisions.map(revision => withLaterProofs(view, revision))
+    const revisions = stack.revisions.map(revision => withUpdatedUnproven(view, revision))
     if (revisions.some((revision, at) => revision !== stack.revisions[at])) return write({ ...stack, revisions })
     const adopted = adopt(view, stack, last, nowMs)
     if (adopted !== undefined) return adopted

@@ -47,7 +47,7 @@ export class StackService {
 
   /** The changes that deploy() would make now. @throws the errors of deploy() */
   plan(request: ChangeStackRequest, inventories = NO_INVENTORIES): ChangeStackResponse {
-    checkStack(request)
+    checkDeployerScope(request)
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(request)
     return this.#store.rehearse(tx => {
@@ -65,7 +65,7 @@ export class StackService {
 
   /** @throws the errors of applyStack(); `plan-outdated` (failed-precondition). Then nothing is changed. */
   async deploy(request: ChangeStackRequest, signal: Cancellation): Promise<ChangeStackResponse> {
-    checkStack(request)
+    checkDeployerScope(request)
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(request)
     const { name } = request
@@ -91,7 +91,7 @@ export class StackService {
   }
 
   async remove(request: RemoveStackRequest, signal: Cancellation): Promise<RemoveStackResponse> {
-    checkStack(request)
+    checkDeployerScope(request)
     const { name, requestId } = request
     const removed = await this.#store.update(
       (tx): readonly StackChange[] =>
@@ -119,7 +119,7 @@ export class StackService {
   }
 }
 
-function checkStack({ name, deployer }: Pick<ChangeStackRequest, 'name' | 'deployer'>): void {
+function checkDeployerScope({ name, deployer }: Pick<ChangeStackRequest, 'name' | 'deployer'>): void {
   if (deployer !== undefined) checkInScope(deployer.stacks, name)
 }
 
@@ -132,12 +132,12 @@ function newestRevision(tx: StoreTx, name: string): number {
   return tx.get('stack', name)?.revisions.at(-1)?.number ?? 0
 }
 
-function outdated({ name, planId }: ChangeStackRequest, now: string): ShoalError {
+function outdated({ name, planId }: ChangeStackRequest, currentPlanId: string): ShoalError {
   return new ShoalError(
     'failed-precondition',
     'plan-outdated',
     `the plan ${planId} of the stack ${name} no longer holds: the request or the cluster has changed since, and it ` +
-      `would do something else now (${now}); look at a new plan`,
+      `would do something else now (${currentPlanId}); look at a new plan`,
   )
 }
 

@@ -31,18 +31,18 @@ export function isMet(condition: DependencyCondition, service: Service, context:
   // Compose does not wait for a service with zero replicas, which is how a rollback leaves a `shoal up` job.
   if (isComposeService(service.spec?.annotations) && service.spec?.replicated?.replicas === 0) return true
   if (condition === 'completed') return hasCompleted(service, context)
-  const endsWell = isMeantToEnd(service)
+  const mayComplete = isMeantToEnd(service)
   return context.view.tasksOfService(service.id).some(task => {
-    if (endsWell && stateOf(task) === 'complete') return isOfRun(service, task)
+    if (mayComplete && stateOf(task) === 'complete') return isOfCurrentRun(service, task)
     if (!isTaskDesired(task) || !isTaskLive(task)) return false
-    const isThere = condition === 'healthy' ? isTaskServing(task) : isAtLeast(stateOf(task), 'starting')
-    return isThere && hasFreshStatus(task, context)
+    const hasRequiredState = condition === 'healthy' ? isTaskServing(task) : isAtLeast(stateOf(task), 'starting')
+    return hasRequiredState && hasFreshStatus(task, context)
   })
 }
 
 /** Whether all tasks have ended, at least one of them failed, and none will be restarted. */
 export function hasGivenUp(service: Service, view: StoreView): boolean {
-  const tasks = view.tasksOfService(service.id).filter(task => isOfRun(service, task))
+  const tasks = view.tasksOfService(service.id).filter(task => isOfCurrentRun(service, task))
   return (
     tasks.length > 0 &&
     tasks.every(task => !isTaskLive(task)) &&
@@ -58,14 +58,14 @@ export function isMeantToEnd(service: Service): boolean {
 /** Time at which the last task of a job's run completed; 0 while the run goes on. */
 export function whenCompleted(service: Service, view: StoreView): number {
   const isDone = hasCompleted(service, { view, isCurrent: () => true })
-  const tasks = isDone ? view.tasksOfService(service.id).filter(task => isOfRun(service, task)) : []
+  const tasks = isDone ? view.tasksOfService(service.id).filter(task => isOfCurrentRun(service, task)) : []
   return Math.max(0, ...tasks.map(task => task.status?.appliedAtMs ?? 0))
 }
 
 function hasCompleted(service: Service, { view, isCurrent }: Pick<DependencyContext, 'view' | 'isCurrent'>): boolean {
   if (!isMeantToEnd(service)) return false
   const mode = serviceMode(service)
-  const tasks = view.tasksOfService(service.id).filter(task => isOfRun(service, task))
+  const tasks = view.tasksOfService(service.id).filter(task => isOfCurrentRun(service, task))
   const done = tasks.filter(task => stateOf(task) === 'complete' && (isJobMode(mode) || isCurrent(service, task)))
   const placeOf = ({ slot, nodeId }: Task): string => (mode.startsWith('global') ? nodeId : String(slot))
   const places = new Set(done.map(placeOf))
@@ -81,7 +81,7 @@ function hasCompleted(service: Service, { view, isCurrent }: Pick<DependencyCont
 }
 
 /** Whether the task is part of the job's present run: each update starts another one. */
-function isOfRun(service: Service, task: Task): boolean {
+function isOfCurrentRun(service: Service, task: Task): boolean {
   return !isJobMode(serviceMode(service)) || task.jobIteration === (service.jobStatus?.iteration ?? 0)
 }
 

@@ -34,8 +34,8 @@ function findTarget(view: StoreView, service: Service, name: string): Pick<Found
   const named = view.findByName('service', name)
   if (stack === undefined) return { fullName: name, target: named }
   const ownName = `${stack}_${name}`
-  const own = view.findByName('service', ownName)
-  if (own !== undefined) return { fullName: ownName, target: own }
+  const inSameStack = view.findByName('service', ownName)
+  if (inSameStack !== undefined) return { fullName: ownName, target: inSameStack }
   if (named !== undefined && stackOf(named.spec?.annotations) !== undefined) return { fullName: name, target: named }
   return { fullName: name.startsWith(`${stack}_`) ? name : ownName, target: undefined }
 }

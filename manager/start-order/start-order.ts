@@ -28,7 +28,7 @@ export class StartOrder {
   readonly #service: Service
   readonly #context: DependencyContext
   /** Versions of which a task has reached a node: restarts of these do not wait for jobs. */
-  readonly #started: ReadonlySet<number>
+  readonly #startedVersions: ReadonlySet<number>
   readonly #awaited = new Map<boolean, string | undefined>()
   #lookAgainMs = Infinity
 
@@ -40,7 +40,7 @@ export class StartOrder {
         this.#lookAgainMs = Math.min(this.#lookAgainMs, atMs)
       },
     }
-    this.#started = new Set(
+    this.#startedVersions = new Set(
       context.view
         .tasksOfService(service.id)
         .filter(task => wasOnNode(task))
@@ -65,13 +65,15 @@ export class StartOrder {
   awaitedBy(task: Task): string | undefined {
     const { besideSinceMs, moveReason, waitForPredecessor } = task.restart ?? {}
     if ((besideSinceMs !== undefined && !waitForPredecessor) || moveReason !== undefined) return undefined
-    return this.#find(this.#hasWaited(task) || this.#isRollback || this.#started.has(this.#versionOf(task)))
+    return this.#awaitedServices(
+      this.#hasWaited(task) || this.#isRollback || this.#startedVersions.has(this.#versionOf(task)),
+    )
   }
 
   /** The services that an update waits for before it replaces the first task. Until then the old tasks serve. */
   awaitedByUpdate(status: UpdateStatus | undefined): string | undefined {
-    if (status?.state !== 'updating' || this.#hasBegun(status.startedAtMs)) return this.#find(true)
-    return this.#find(false) ?? this.#nextJob(status.startedAtMs)
+    if (status?.state !== 'updating' || this.#hasBegun(status.startedAtMs)) return this.#awaitedServices(true)
+    return this.#awaitedServices(false) ?? this.#jobAboutToBeUpdated(status.startedAtMs)
   }
 
   /** Until when the dependencies were being rolled out; Infinity while one is. Each has a deadline of its own. */
@@ -88,7 +90,8 @@ export class StartOrder {
 
   /** A job that the current version waits for, but that has ended without completing. */
   get failedJob(): Service | undefined {
-    if (this.#isRollback || this.#started.has(this.#service.specVersion) || !this.#find(false)) return undefined
+    if (this.#isRollback || this.#startedVersions.has(this.#service.specVersion) || !this.#awaitedServices(false))
+      return undefined
     const { view } = this.#context
     return this.#allDependencies()
       .flatMap(({ condition, isOptional, target }) => (condition === 'completed' && !isOptional && target) || [])
@@ -96,12 +99,12 @@ export class StartOrder {
   }
 
   #allDependencies(): readonly FoundDependency[] {
-    const own = findDependencies(this.#context.view, this.#service)
-    return [...own, ...transitiveJobs(this.#context.view, own)]
+    const directDependencies = findDependencies(this.#context.view, this.#service)
+    return [...directDependencies, ...transitiveJobs(this.#context.view, directDependencies)]
   }
 
   /** When the last dependency update that restarts this service ended; 0 if there was none. */
-  get followedMs(): number {
+  get dependencyUpdatedAtMs(): number {
     return lastDependencyUpdateMs(this.#context.view, this.#service)
   }
 
@@ -127,13 +130,13 @@ export class StartOrder {
       .some(task => task.restart?.updateStartedAtMs === updateStartedAtMs && this.#hasWaited(task))
   }
 
-  #find(isRestart: boolean): string | undefined {
+  #awaitedServices(isRestart: boolean): string | undefined {
     if (!this.#awaited.has(isRestart))
       this.#awaited.set(isRestart, findAwaited(this.#service, { ...this.#context, isRestart }))
     return this.#awaited.get(isRestart)
   }
 
-  #nextJob(sinceMs: number): string | undefined {
+  #jobAboutToBeUpdated(sinceMs: number): string | undefined {
     const { view, nowMs, lookAgainAt } = this.#context
     if (sinceMs + JOB_UPDATE_GRACE_MS <= nowMs) return undefined
     const job = findDependencies(view, this.#service).find(
@@ -196,11 +199,12 @@ function findAwaited(
   service: Service,
   options: DependencyContext & { readonly isRestart: boolean },
 ): string | undefined {
-  const own = findDependencies(options.view, service)
+  const directDependencies = findDependencies(options.view, service)
   const missing = (all: readonly FoundDependency[]): readonly string[] =>
     all.flatMap(dependency => whatIsMissing(service, dependency, options) ?? [])
-  const direct = missing(own.filter(({ condition }) => condition !== 'completed' || !options.isRestart))
-  const awaited = direct.length > 0 || options.isRestart ? direct : missing(transitiveJobs(options.view, own))
+  const direct = missing(directDependencies.filter(({ condition }) => condition !== 'completed' || !options.isRestart))
+  const awaited =
+    direct.length > 0 || options.isRestart ? direct : missing(transitiveJobs(options.view, directDependencies))
   return awaited.length === 0 ? undefined : [...new Set(awaited)].join(' and ')
 }
 

@@ -183,7 +183,7 @@ export function usedIn(view: StoreView): (image: PushedImage) => boolean {
     .filter(task => isTaskDesired(task) && view.get('service', originOf(task)) !== undefined)
   const specs = new Set([...reachableSpecs(view).map(({ task }) => task), ...tasks.map(({ spec }) => spec)])
   const texts = new Set([...specs].flatMap(imagesOfTask))
-  const keys = new Set([...texts].flatMap(text => tryParse(text) ?? []).map(referenceKey))
+  const keys = new Set([...texts].flatMap(text => tryParseReference(text) ?? []).map(referenceKey))
   return ({ repository, tag, digest, superseded }) =>
     keys.has(`${repository}@${digest}`) || (!superseded && keys.has(`${repository}:${tag}`))
 }
@@ -194,13 +194,13 @@ function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) =>
 }
 
 function refersTo(text: string, image: PushedImage): boolean {
-  const parsed = text.includes(familiarRepository(image.repository)) ? tryParse(text) : undefined
+  const parsed = text.includes(familiarRepository(image.repository)) ? tryParseReference(text) : undefined
   return parsed !== undefined && matchesReference(image, parsed)
 }
 
 /** The versions with the reference's digest, which several tags and owners may have; else the newest of its tag. */
 export function versionsOf(view: StoreView, reference: string): readonly PushedImage[] {
-  const parsed = tryParse(reference)
+  const parsed = tryParseReference(reference)
   return parsed === undefined
     ? []
     : (view.cluster()?.imageCatalog?.images ?? []).filter(image => matchesReference(image, parsed))
@@ -212,7 +212,7 @@ function matchesReference(image: PushedImage, { repository, tag = 'latest', dige
 }
 
 /** Undefined for an image id, which a service may have instead of a name. */
-export function tryParse(reference: string): ImageReference | undefined {
+export function tryParseReference(reference: string): ImageReference | undefined {
   try {
     return parseReference(reference)
   } catch {

@@ -26,8 +26,9 @@ export function withInheritedHostname(task: Task, findTask: (id: string) => Task
 /** Gives a task that is being placed the host name that its data was written under, if its volumes know it. */
 export function withRecordedHostname(view: StoreView, task: Task, volumes: readonly Volume[]): Task {
   if (!needsHostname(task) || task.status?.container !== undefined) return task
-  const own = volumes.flatMap(volume => volume.hostnames.filter(each => isOfReplica(each, task)))
-  const [recorded] = own.length > 0 ? own : volumes.flatMap(volume => leftByRename(view, task, volume))
+  const recordedForReplica = volumes.flatMap(volume => volume.hostnames.filter(each => isOfReplica(each, task)))
+  const [recorded] =
+    recordedForReplica.length > 0 ? recordedForReplica : volumes.flatMap(volume => leftByRename(view, task, volume))
   return recorded === undefined ? task : { ...task, hostname: recorded.hostname }
 }
 

@@ -15,15 +15,15 @@ export interface StackObjects {
 type Named = { readonly spec?: { readonly annotations?: Annotations } }
 
 export function stackObjects(view: StoreView, stack: string): StackObjects {
-  const own = <T extends Named>(objects: readonly T[]): readonly T[] =>
+  const inStack = <T extends Named>(objects: readonly T[]): readonly T[] =>
     objects
       .filter(({ spec }) => stackOf(spec?.annotations) === stack)
       .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : nameOf(a) > nameOf(b) ? 1 : 0))
   return {
-    services: own(view.list('service')),
-    networks: own(view.list('network')),
-    secrets: own(view.list('secret').filter(secret => !isEarlierVersion(secret))),
-    configs: own(view.list('config').filter(config => !isEarlierVersion(config))),
+    services: inStack(view.list('service')),
+    networks: inStack(view.list('network')),
+    secrets: inStack(view.list('secret').filter(secret => !isEarlierVersion(secret))),
+    configs: inStack(view.list('config').filter(config => !isEarlierVersion(config))),
   }
 }
 
@@ -39,11 +39,11 @@ export function nameOf({ spec }: Named): string {
 export function askedSpec(view: StoreView, { spec, autoscale, schedule }: Service): ServiceSpec | undefined {
   if (spec === undefined) return undefined
   const named = withNetworkNames(view, spec)
-  const isScaled = autoscale !== undefined || schedule !== undefined
+  const isScaledByCluster = autoscale !== undefined || schedule !== undefined
   const { container } = named.task ?? {}
   return {
     ...named,
-    ...(isScaled && named.replicated !== undefined && { replicated: {} }),
+    ...(isScaledByCluster && named.replicated !== undefined && { replicated: {} }),
     ...(named.task !== undefined && {
       task: {
         ...named.task,

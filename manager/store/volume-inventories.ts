@@ -15,7 +15,7 @@ export interface VolumeInventories {
   isEmpty(name: string, nodeId: string): boolean
   setAsideFrom(name: string): readonly SetAside[]
   /** Whether some node has a volume of this name with a driver or driver options. */
-  isForeign(name: string): boolean
+  hasCustomDriver(name: string): boolean
   /** Calls back after each report, until the result is disposed. */
   watch(callback: () => void): Disposable
 }
@@ -26,6 +26,6 @@ export const NO_INVENTORIES: VolumeInventories = {
   holdersOf: () => [],
   isEmpty: () => false,
   setAsideFrom: () => [],
-  isForeign: () => false,
+  hasCustomDriver: () => false,
   watch: () => ({ [Symbol.dispose]: () => {} }),
 }

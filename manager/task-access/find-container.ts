@@ -54,9 +54,9 @@ function tasksNamed(view: StoreView, name: string): readonly Task[] {
 
 /** Matches "web.1", "web.1.k3x" and the full task name. "web.1" does not match the task web.10. */
 function isNamed({ annotations }: Task, name: string): boolean {
-  const own = annotations?.name ?? ''
-  if (!own.startsWith(name)) return false
-  return name.length > own.lastIndexOf('.') || own[name.length] === '.'
+  const taskName = annotations?.name ?? ''
+  if (!taskName.startsWith(name)) return false
+  return name.length > taskName.lastIndexOf('.') || taskName[name.length] === '.'
 }
 
 function rankOf(view: StoreView, task: Task): number {

@@ -74,17 +74,17 @@ export class TaskAccessRelay {
     this.#relays.set(relayId, relay)
     const summon = async (): Promise<SummonResponse> =>
       (await splitFirst(this.#deps.summon(streamOf({ target: first.target, relayId }), context))).first
-    let again: Timer | undefined
+    let resummonTimer: Timer | undefined
     try {
       const found = await summon()
-      again = this.#deps.clock.after(SUMMON_AGAIN_MS, () => {
+      resummonTimer = this.#deps.clock.after(SUMMON_AGAIN_MS, () => {
         // If this fails too, the wait for the answer times out.
         if (!relay.isAnswered) summon().catch(() => undefined)
       })
       yield make('RelayPart', { found })
       if (!found.here) yield* this.#read(await this.#untilAnswered(answered, found, context.signal), found, context)
     } finally {
-      again?.cancel()
+      resummonTimer?.cancel()
       this.#relays.delete(relayId)
       over.open()
     }

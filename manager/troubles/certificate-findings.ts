@@ -98,7 +98,7 @@ function acmeFindings(context: DetectionContext, hosts: ReadonlySet<string>, acm
   return [...hosts].sort().flatMap(host => {
     const status = byHost.get(host)
     if (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), context.nowMs)) return []
-    const failing = status === undefined ? [] : notRenewed(context, status, acme)
+    const failing = status === undefined ? [] : failedOrderFindings(context, status, acme)
     const isMissing = failing.length === 0 && !status?.notAfterMs
     const found = isMissing ? [missingCertificate(host, acme)] : failing
     const cause = isMissing ? 'missing' : status && refusalCauseOf(status)
@@ -136,12 +136,16 @@ function missingCertificate(host: string, { directory }: AcmeSettings): Finding 
   }
 }
 
-function notRenewed(context: DetectionContext, status: HttpCertificate, acme: AcmeSettings): readonly Finding[] {
+function failedOrderFindings(
+  context: DetectionContext,
+  status: HttpCertificate,
+  acme: AcmeSettings,
+): readonly Finding[] {
   const { host, failures, notBeforeMs, notAfterMs } = status
   const [cause, leftMs] = [refusalCauseOf(status), notAfterMs - context.nowMs]
-  const isLate = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * CRITICAL_LIFETIME_FRACTION
+  const isNearExpiry = notAfterMs > 0 && leftMs < (notAfterMs - notBeforeMs) * CRITICAL_LIFETIME_FRACTION
   // Changing the ACME settings resets the failure count, so an open trouble is kept even below the threshold.
-  if (failures < FAILURES_MIN && cause !== 'limit' && !isLate)
+  if (failures < FAILURES_MIN && cause !== 'limit' && !isNearExpiry)
     return failures === 0 ? [] : repeatIfOpen(context, troubleId('certificate', host))
   const end = notAfterMs === 0 ? '' : `The present one ${leftMs > 0 ? 'ends' : 'ended'} at ${timeText(notAfterMs)}.`
   const [why, remedy] =
@@ -160,9 +164,9 @@ function notRenewed(context: DetectionContext, status: HttpCertificate, acme: Ac
       // A re-added route starts with its old certificate, so allow time for the immediate renewal.
       graceMs: failures === 0 ? 60 * SECOND_MS : 0,
       holdMs: 0,
-      isCritical: leftMs <= 0 || isLate,
+      isCritical: leftMs <= 0 || isNearExpiry,
       title: `The certificate of ${host} cannot be ${notAfterMs === 0 ? 'issued' : 'renewed'}`,
-      figure: isLate ? (leftMs > 0 ? 'it expires soon' : 'it has expired') : undefined,
+      figure: isNearExpiry ? (leftMs > 0 ? 'it expires soon' : 'it has expired') : undefined,
       cause: `${why} ${end}`,
       remedy,
     },

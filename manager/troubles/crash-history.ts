@@ -32,7 +32,7 @@ export function startedMs({ meta, restart }: Task): number {
   return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0)
 }
 
-export function newest(tasks: readonly Task[]): Task | undefined {
+export function lastEnded(tasks: readonly Task[]): Task | undefined {
   return tasks.reduce<Task | undefined>((a, b) => (a !== undefined && endedMs(a) >= endedMs(b) ? a : b), undefined)
 }
 

@@ -44,10 +44,10 @@ export function nodeFindings(
     ...nodes.flatMap(node => cloneFindings(context, node)),
     ...unseenFindings(context, nodes),
     ...nodes.flatMap(patchFindings),
-    ...singleManager(context, managers),
+    ...singleManagerFindings(context, managers),
     ...up.flatMap(node => diskFindings(node, reports.get(node.id)?.disk)),
     ...ingressFindings(context, up),
-    ...up.flatMap(node => clusterBackup(node, reports.get(node.id)?.backupFailure || undefined)),
+    ...up.flatMap(node => clusterBackupFindings(node, reports.get(node.id)?.backupFailure || undefined)),
   ]
 }
 
@@ -116,7 +116,7 @@ function unreachableManagerFindings(
       holdMs: 20 * SECOND_MS,
       tellAfterMs: Math.max(graceMs, MINUTE_MS),
       isCritical: failureTolerance(managers) <= 0,
-      causedBy: [troubleId('node-down', node.id), ...(isFull(node) ? [troubleId('disk-full', node.id)] : [])],
+      causedBy: [troubleId('node-down', node.id), ...(isDiskFull(node) ? [troubleId('disk-full', node.id)] : [])],
       title: `Manager ${name} is unreachable`,
       figure: quorumFigure(managers),
       cause: `Its daemon runs, but its manager does not answer the leader. ${quorumText(managers)}`,
@@ -163,7 +163,7 @@ function unseenFindings({ view }: DetectionContext, nodes: readonly Node[]): rea
   ]
 }
 
-function isFull({ description }: Node): boolean {
+function isDiskFull({ description }: Node): boolean {
   return diskStateOf(description)?.level === 'full'
 }
 
@@ -175,7 +175,7 @@ function quorumFigure(managers: readonly ManagerReachability[]): string {
   return `${managers.filter(({ isReachable }) => isReachable).length} of ${managers.length} managers left`
 }
 
-function singleManager(
+function singleManagerFindings(
   { view, nowMs }: DetectionContext,
   managers: readonly ManagerReachability[],
 ): readonly Finding[] {
@@ -243,7 +243,7 @@ function ingressFindings({ view }: DetectionContext, nodes: readonly Node[]): re
   return [{ ...trouble, graceMs: 30 * SECOND_MS }]
 }
 
-function clusterBackup(node: Node, failure: string | undefined): readonly Finding[] {
+function clusterBackupFindings(node: Node, failure: string | undefined): readonly Finding[] {
   if (failure === undefined) return []
   return [
     {

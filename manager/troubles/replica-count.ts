@@ -61,14 +61,14 @@ export function hasFinished(view: StoreView, service: Service, task: Task): bool
 
 /** Whether another service waits for this one to complete. */
 function isAwaited(view: StoreView, service: Service): boolean {
-  const own = serviceSubject(service).name
+  const serviceName = serviceSubject(service).name
   return view.list('service').some(({ spec }) => {
     const dependencies = orReason(() => readDependsOnLabel(spec?.annotations?.labels ?? {}))
     return (
       typeof dependencies !== 'string' &&
       dependencies.some(
         ({ name, condition }) =>
-          condition === 'completed' && [name, `${stackOf(spec?.annotations)}_${name}`].includes(own),
+          condition === 'completed' && [name, `${stackOf(spec?.annotations)}_${name}`].includes(serviceName),
       )
     )
   })

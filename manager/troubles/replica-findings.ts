@@ -8,7 +8,7 @@ import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isAtMost, isInitializing, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { hasFailed, newest, startedMs } from './crash-history.ts'
+import { hasFailed, lastEnded, startedMs } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type DetectionContext } from './finding.ts'
 import { nodeOutageIds, MAINTENANCE_GRACE_MS } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
@@ -37,23 +37,23 @@ export function replicaFindings(
   if (serving >= wanted) return []
   const subject = serviceSubject(service)
   const [oldest] = starting
-  const isStart =
+  const isNormalStartup =
     oldest !== undefined &&
     serving + starting.length >= wanted &&
     !summary.isRetrying &&
     // A task in its restart delay is not starting, also after an exit with status 0.
     starting.every(task => startedMs(task) <= nowMs) &&
     (serving > 0 || oldest.restart === undefined)
-  if (isStart && nowMs - startedMs(oldest) < START.graceMs) return []
+  if (isNormalStartup && nowMs - startedMs(oldest) < START.graceMs) return []
   const isRetry = oldest === undefined || (summary.isRetrying && nowMs - startedMs(oldest) < OUTAGE.graceMs)
-  const last = newest(ended) ?? (isRetry ? lastCrash : undefined)
+  const last = lastEnded(ended) ?? (isRetry ? lastCrash : undefined)
   const id = troubleId('replicas-missing', service.id)
   return [
     {
       kind: 'replicas-missing',
       key: service.id,
       subject,
-      ...(isStart ? { ...START, sinceMs: startedMs(oldest), holdMs: 0 } : OUTAGE),
+      ...(isNormalStartup ? { ...START, sinceMs: startedMs(oldest), holdMs: 0 } : OUTAGE),
       // Delay the alert: "shoal machine patch" has already announced the services that stop with a node.
       ...(isPatching(view) && ended.length === 0 && { tellAfterMs: MAINTENANCE_GRACE_MS }),
       isSymptom: true,

@@ -26,9 +26,9 @@ export function responseFindings(
     const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
     // Keep an open trouble while there are no requests: lack of traffic does not prove recovery.
     if (total === 0) return repeatIfOpen(context, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
-    const isOpen = context.open.has(id)
-    if (isOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []
-    const isAll = errors >= total * NEARLY_ALL
+    const isTroubleOpen = context.open.has(id)
+    if (isTroubleOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []
+    const areNearlyAllErrors = errors >= total * NEARLY_ALL
     // The grace period exceeds the nodes' sampling window, so that a single burst of errors is not reported.
     const graceMs = service.updateStatus?.state === 'updating' ? UPDATE_GRACE_MS : MINUTE_MS
     return [
@@ -38,12 +38,14 @@ export function responseFindings(
         subject: serviceSubject(service),
         graceMs,
         holdMs: 15 * SECOND_MS,
-        isCritical: isAll,
+        isCritical: areNearlyAllErrors,
         causedBy,
         effect: 'Services whose requests fail',
         title: `Requests to ${name} fail`,
-        figure: isAll ? 'nearly all responses are errors' : undefined,
-        cause: `${isAll ? 'Nearly all' : 'Many'} of its responses through the HTTP ingress have a status from 500.`,
+        figure: areNearlyAllErrors ? 'nearly all responses are errors' : undefined,
+        cause:
+          `${areNearlyAllErrors ? 'Nearly all' : 'Many'} of its responses through the HTTP ingress have a ` +
+          `status from 500.`,
         remedy:
           `"shoal ingress check" tells a wrong port from errors of the application; ` +
           `for those see "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
@@ -55,6 +57,6 @@ export function responseFindings(
 /** Whether 5xx responses are expected: the service is scaled to 0, has no route, or shows a maintenance page. */
 function areErrorsExpected(service: Service, routes: ServiceRoutes): boolean {
   if (service.spec?.global === undefined && replicasOf(service.spec) === 0) return true
-  const own = routes.of(service)
-  return own.length === 0 || own.some(route => middlewareNames(route).includes('maintenance'))
+  const serviceRoutes = routes.of(service)
+  return serviceRoutes.length === 0 || serviceRoutes.some(route => middlewareNames(route).includes('maintenance'))
 }

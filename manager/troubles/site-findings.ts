@@ -18,7 +18,7 @@ export function siteFindings({ view }: DetectionContext, reports: ReadonlyMap<st
   for (const [nodeId, { sites }] of reports) {
     const node = view.get('node', nodeId)
     if (sites === undefined || node === undefined) continue
-    if (sites.problem !== '') findings.push(closedNodeFinding(node, sites.problem))
+    if (sites.problem !== '') findings.push(ingressUnreachableFinding(node, sites.problem))
     for (const fault of sites.faults)
       byService.set(fault.serviceId, {
         fault,
@@ -58,7 +58,7 @@ function explain({ fault, port }: SiteFault, nodes: readonly Node[]): Pick<Findi
   }
 }
 
-function closedNodeFinding(node: Node, problem: string): Finding {
+function ingressUnreachableFinding(node: Node, problem: string): Finding {
   return {
     ...{
       kind: 'ingress-down',

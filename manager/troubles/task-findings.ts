@@ -13,7 +13,7 @@ import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
-import { endedMs, isLooping, isRecovering, newest, type CrashSeries } from './crash-history.ts'
+import { endedMs, isLooping, isRecovering, lastEnded, type CrashSeries } from './crash-history.ts'
 import {
   HOUR_MS,
   MINUTE_MS,
@@ -60,7 +60,7 @@ function crashLoop(
   loops: readonly CrashSeries[],
 ): readonly Finding[] {
   const { service, running } = summary
-  const last = newest(loops.map(series => series.last))
+  const last = lastEnded(loops.map(series => series.last))
   if (last === undefined) return []
   const subject = serviceSubject(service)
   const { serving, wanted, figure } = countReplicas(context, summary)
@@ -98,7 +98,7 @@ function crashLoop(
 
 function stoppedTaskFindings(context: DetectionContext, summary: ServiceTaskSummary): readonly Finding[] {
   const { service, abandoned } = summary
-  const last = newest(abandoned)
+  const last = lastEnded(abandoned)
   if (last === undefined) return []
   const subject = serviceSubject(service)
   const { cause, remedy } = explainFailure(context.view, last)
@@ -130,7 +130,10 @@ function failedRun(
   loops: readonly CrashSeries[],
 ): readonly Finding[] {
   const { service, abandoned, isActive } = summary
-  const last = newest([...abandoned, ...loops.map(series => series.last).filter(task => isOfCurrentRun(service, task))])
+  const last = lastEnded([
+    ...abandoned,
+    ...loops.map(series => series.last).filter(task => isOfCurrentRun(service, task)),
+  ])
   const subject = serviceSubject(service)
   const base = { kind: 'run-failed', key: service.id, subject } as const
   const again = `To run it now: "shoal service update --force ${subject.name}".`

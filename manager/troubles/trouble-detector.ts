@@ -8,7 +8,7 @@ import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { StoreCommit, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
-import { CrashHistory, endedMs, isCrash, newest } from './crash-history.ts'
+import { CrashHistory, endedMs, isCrash, lastEnded } from './crash-history.ts'
 import { dataFindings } from './data-findings.ts'
 import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
 import { nodeFindings, type ManagerReachability } from './node-findings.ts'
@@ -35,7 +35,7 @@ export class TroubleDetector {
   }
 
   /** Whether a finding may appear without a store change, because recent crashes or restart delays are tracked. */
-  get isWaiting(): boolean {
+  get hasRecentCrashes(): boolean {
     return !this.#crashes.isEmpty
   }
 
@@ -113,6 +113,6 @@ export class TroubleDetector {
 
   #lastFailure(serviceId: string, sinceMs: number): Task | undefined {
     const tasks = [...(this.#crashes.of(serviceId)?.values() ?? [])].map(({ last }) => last)
-    return newest(tasks.filter(task => endedMs(task) >= sinceMs))
+    return lastEnded(tasks.filter(task => endedMs(task) >= sinceMs))
   }
 }

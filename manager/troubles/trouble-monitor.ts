@@ -81,10 +81,13 @@ export class TroubleMonitor implements LeaderService {
   refresh(): void {
     const [view, managers, atMs] = [this.#view, this.#deps.managers(), this.#deps.clock.monotonicMs()]
     if (view === undefined) return
-    const [last, now] = [this.#last, { view, atMs, managers: JSON.stringify(managers) }]
-    if (last !== undefined && atMs - last.atMs < (this.#isIdle(last, now) ? IDLE_POLL_INTERVAL_MS : LIST_AGE_MAX_MS))
+    const [last, current] = [this.#last, { view, atMs, managers: JSON.stringify(managers) }]
+    if (
+      last !== undefined &&
+      atMs - last.atMs < (this.#isIdle(last, current) ? IDLE_POLL_INTERVAL_MS : LIST_AGE_MAX_MS)
+    )
       return
-    this.#last = now
+    this.#last = current
     try {
       this.#evaluate(view, managers)
     } catch (err) {
@@ -105,9 +108,10 @@ export class TroubleMonitor implements LeaderService {
     this.#view = undefined
   }
 
-  #isIdle(last: Evaluation, now: Evaluation): boolean {
-    const isSame = last.view === now.view && last.managers === now.managers && last.atMs - this.#startedMs >= SETTLE_MS
-    return isSame && this.#tracker.isEmpty && this.reports.isEmpty && !this.#detector.isWaiting
+  #isIdle(last: Evaluation, current: Evaluation): boolean {
+    const isSame =
+      last.view === current.view && last.managers === current.managers && last.atMs - this.#startedMs >= SETTLE_MS
+    return isSame && this.#tracker.isEmpty && this.reports.isEmpty && !this.#detector.hasRecentCrashes
   }
 
   #evaluate(view: StoreView, managers: readonly ManagerReachability[]): void {

@@ -17,7 +17,7 @@ interface Entry {
   readonly trouble: Trouble
   /** The latest finding; undefined if inherited from the previous leader and not detected since. */
   readonly finding: Finding | undefined
-  readonly isOpen: boolean
+  readonly wasListed: boolean
   readonly keptUntilMs: number
   readonly explained: { readonly by: string; readonly untilMs: number } | undefined
 }
@@ -36,7 +36,7 @@ export class TroubleTracker {
       this.#entries.set(trouble.id, {
         trouble,
         finding: undefined,
-        isOpen: true,
+        wasListed: true,
         keptUntilMs: nowMs + SETTLE_MS,
         explained: undefined,
       })
@@ -59,7 +59,9 @@ export class TroubleTracker {
   }
 
   get open(): ReadonlyMap<string, Trouble> {
-    return new Map([...this.#entries].flatMap(([id, { isOpen, trouble }]) => (isOpen ? [[id, trouble] as const] : [])))
+    return new Map(
+      [...this.#entries].flatMap(([id, { wasListed, trouble }]) => (wasListed ? [[id, trouble] as const] : [])),
+    )
   }
 
   /** Applies one evaluation. @returns the listed troubles: critical ones first, then in the order of the findings */
@@ -67,8 +69,8 @@ export class TroubleTracker {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))
     this.#found = found
     const held = [...this.#entries].filter(
-      ([id, { isOpen, keptUntilMs, finding }]) =>
-        (isOpen || finding?.mayFlap === true) && !found.has(id) && nowMs < keptUntilMs,
+      ([id, { wasListed, keptUntilMs, finding }]) =>
+        (wasListed || finding?.mayFlap === true) && !found.has(id) && nowMs < keptUntilMs,
     )
     // Causes come first, so a symptom sees the present state of its causes.
     const next = [...found].map(([id, finding]) => {
@@ -79,30 +81,30 @@ export class TroubleTracker {
     this.#entries = new Map([...next, ...held])
     const effects = groupBy(this.#entries.values(), entry => this.#rootCauseOf(entry))
     return [...this.#entries]
-      .filter(([, { isOpen, explained }]) => isOpen && explained === undefined)
+      .filter(([, { wasListed, explained }]) => wasListed && explained === undefined)
       .map(([id, entry]) => withEffects(entry, effects.get(id) ?? []))
       .sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
   }
 
   #entryOf(id: string, finding: Finding, found: ReadonlyMap<string, Finding>, nowMs: number): Entry {
     const before = this.#entries.get(id)
-    const wasOpen = before?.isOpen === true
-    const sinceMs = (wasOpen ? undefined : finding.sinceMs) ?? before?.trouble.sinceMs ?? nowMs
+    const wasListedBefore = before?.wasListed === true
+    const sinceMs = (wasListedBefore ? undefined : finding.sinceMs) ?? before?.trouble.sinceMs ?? nowMs
     // A trouble that users already know of must not be hidden behind a cause that is not listed.
     const mayExplain = (other: string): boolean => {
       const entry = this.#entries.get(other)
-      if (finding.isSymptom !== true) return !wasOpen || entry?.isOpen === true
+      if (finding.isSymptom !== true) return !wasListedBefore || entry?.wasListed === true
       const root = entry?.explained === undefined ? entry : this.#entries.get(this.#rootCauseOf(entry))
-      return root?.isOpen === true && !root.trouble.isEvent
+      return root?.wasListed === true && !root.trouble.isEvent
     }
     const by = finding.causedBy?.find(other => other !== id && found.has(other) && mayExplain(other))
     const lingerMs = finding.isSymptom === true ? (finding.graceMs ?? 0) : LINGER_MS
-    const lingering = !wasOpen && nowMs < (before?.explained?.untilMs ?? 0) ? before?.explained : undefined
+    const lingering = !wasListedBefore && nowMs < (before?.explained?.untilMs ?? 0) ? before?.explained : undefined
     const explained = by === undefined ? lingering : { by, untilMs: nowMs + lingerMs }
     return {
       trouble: newTrouble(finding, Math.min(sinceMs, nowMs)),
       finding,
-      isOpen: wasOpen || (explained === undefined && nowMs - sinceMs >= (finding.graceMs ?? 0)),
+      wasListed: wasListedBefore || (explained === undefined && nowMs - sinceMs >= (finding.graceMs ?? 0)),
       keptUntilMs: nowMs + (finding.holdMs ?? HOLD_MS),
       explained,
     }
@@ -127,8 +129,8 @@ function withEffects({ trouble, finding }: Entry, effects: readonly Entry[]): Tr
     ...newTrouble({ ...finding, figure, isCritical, cause: [finding.cause, ...sentences].join(' ') }, trouble.sinceMs),
     // Effects that were already listed come first, so that truncation does not make them look resolved.
     explains: effects
-      .toSorted((a, b) => Number(b.isOpen) - Number(a.isOpen))
-      .slice(0, Math.max(EXPLAINED_MAX, effects.filter(({ isOpen }) => isOpen).length))
+      .toSorted((a, b) => Number(b.wasListed) - Number(a.wasListed))
+      .slice(0, Math.max(EXPLAINED_MAX, effects.filter(({ wasListed }) => wasListed).length))
       .map(each => each.trouble.id),
   }
 }
@@ -139,16 +141,16 @@ function nameOf({ trouble: { subject, figure } }: Entry): string {
 
 /** Text for a root cause's title that says which other services are down or degraded because of it. */
 function figureOf(cause: Trouble, effects: readonly Entry[]): string {
-  const short = effects.flatMap(({ trouble, finding }) =>
+  const affectedServices = effects.flatMap(({ trouble, finding }) =>
     finding?.isSymptom === true && trouble.subject?.id !== cause.subject?.id ? trouble : [],
   )
-  const [first] = short
+  const [first] = affectedServices
   if (first === undefined) return ''
-  if (short.length === 1) return `${first.subject?.name} has ${first.figure}`
-  const down = short.filter(({ severity }) => severity === 'critical').length
+  if (affectedServices.length === 1) return `${first.subject?.name} has ${first.figure}`
+  const down = affectedServices.filter(({ severity }) => severity === 'critical').length
   return [
     down > 0 ? `${counted(down, 'service')} down` : [],
-    down < short.length ? `${counted(short.length - down, 'service')} degraded` : [],
+    down < affectedServices.length ? `${counted(affectedServices.length - down, 'service')} degraded` : [],
   ]
     .flat()
     .join(', ')

@@ -64,7 +64,7 @@ export function analyzeUpdate(input: AnalysisInput): {
     // Keep the counts of the first verdict. Otherwise every report would cause a Raft write.
     const earlier = stored?.failing.find(({ taskId }) => taskId === task.id)
     if (earlier !== undefined) failing.push(earlier)
-    else if (total >= RESPONSES_MIN && failsAfter(seconds, (nowMs - endMs) / 1000, rateMax))
+    else if (total >= RESPONSES_MIN && hasRecentErrorsAbove(seconds, (nowMs - endMs) / 1000, rateMax))
       failing.push({ taskId: task.id, total, errors })
   }
   return {
@@ -74,7 +74,7 @@ export function analyzeUpdate(input: AnalysisInput): {
 }
 
 /** Whether the responses of the last `spanS` seconds have too many errors. */
-function failsAfter(seconds: readonly ResponseSecond[], spanS: number, rateMax: number): boolean {
+function hasRecentErrorsAbove(seconds: readonly ResponseSecond[], spanS: number, rateMax: number): boolean {
   const { total, errors } = sumOf(seconds.filter(({ ageS }) => ageS <= spanS))
   return errors > total * rateMax
 }

@@ -145,11 +145,11 @@ function attributeProxyResponses(
   )
   const ageOf = (atMs = 0): number => (nowMs - atMs) / 1000
   const before = seconds.filter(({ ageS }) => ageS > ageOf(service.updateStatus?.startedAtMs) + 1)
-  const ownOf = (task: Task): readonly ResponseSecond[] =>
+  const responsesOf = (task: Task): readonly ResponseSecond[] =>
     task.specVersion === service.specVersion
       ? seconds.filter(({ ageS }) => ageS + 1 < ageOf(task.status?.appliedAtMs))
       : before
-  return new Map(view.tasksOfService(service.id).map(task => [nameOf(task), ownOf(task)]))
+  return new Map(view.tasksOfService(service.id).map(task => [nameOf(task), responsesOf(task)]))
 }
 
 /**

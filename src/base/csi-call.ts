@@ -27,7 +27,7 @@ export function isUncertain(error: unknown): boolean {
 }
 
 /** INVALID_ARGUMENT or OUT_OF_RANGE, ALREADY_EXISTS, and UNIMPLEMENTED. */
-const FINAL: readonly ErrorKind[] = ['invalid-argument', 'already-exists', 'not-implemented']
+const NON_RETRYABLE: readonly ErrorKind[] = ['invalid-argument', 'already-exists', 'not-implemented']
 
 /**
  * Remembers errors after which CSI forbids a retry until the request or the plugin changes. One instance per volume.
@@ -52,7 +52,8 @@ export class CsiRefusals {
     try {
       return await send()
     } catch (cause) {
-      if (!(cause instanceof ShoalError) || cause.code !== 'csi-call-failed' || !FINAL.includes(cause.kind)) throw cause
+      if (!(cause instanceof ShoalError) || cause.code !== 'csi-call-failed' || !NON_RETRYABLE.includes(cause.kind))
+        throw cause
       const message = `${cause.message} (not tried again until the plugin is disabled and enabled)`
       const error = new ShoalError(cause.kind, 'csi-call-failed', message, { cause })
       this.#last.set(name, { request: text, error })

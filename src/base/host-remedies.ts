@@ -36,8 +36,8 @@ export function systemOf(osRelease: string): System | undefined {
 
 /** @param family undefined on a system with another package manager */
 export function installRemedy(name: ProgramName, family: Family | undefined, system?: System): string {
-  const own = system && REMEDIES[system][name]
-  if (own !== undefined) return own
+  const systemRemedy = system && REMEDIES[system][name]
+  if (systemRemedy !== undefined) return systemRemedy
   if (family === undefined) return `install ${name}`
   const packageName = PROGRAMS[name][family]
   return packageName === undefined ? `put ${name} into /usr/local/bin` : `run "${installCommand(family, packageName)}"`
@@ -55,8 +55,8 @@ export function tooOld(
 ): string | undefined {
   const { least, purpose } = PROGRAMS[name]
   if (least === undefined || isAtLeast(version, least)) return undefined
-  const own = system && REMEDIES[system][name]
-  const remedy = own === undefined ? upgradeRemedy(name, family) : `To get it, ${own}`
+  const systemRemedy = system && REMEDIES[system][name]
+  const remedy = systemRemedy === undefined ? upgradeRemedy(name, family) : `To get it, ${systemRemedy}`
   return `${name} ${version || 'without a version'} ${TOO_OLD} ${purpose}: ${least} or later is needed. ${remedy}`
 }
 

@@ -104,7 +104,7 @@ export async function checkExternalCaReachable(
   post: SecurePost,
   { urls, rootCertPem }: ExternalAuthority,
 ): Promise<void> {
-  await firstOf(urls, async url => {
+  await firstSuccess(urls, async url => {
     // Any response counts: cfssl rejects an empty request.
     await post({ url, body: '{}', trustedPem: rootCertPem })
   })
@@ -116,13 +116,13 @@ async function requestSignature(
   { urls, rootCertPem }: ExternalAuthority,
   request: object,
 ): Promise<string> {
-  return firstOf(urls, async url => {
+  return firstSuccess(urls, async url => {
     const { status, body } = await post({ url, body: JSON.stringify(request), trustedPem: rootCertPem })
     return certificateIn(url, status, body)
   })
 }
 
-async function firstOf<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
+async function firstSuccess<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
   let last: unknown
   for (const url of urls) {
     try {

@@ -22,10 +22,12 @@ export function serverCertificateFault(pem: string, hosts: readonly string[]): s
     return 'its key does not belong to its first certificate; the chain must follow the certificate'
   const refusal = refusalOfOpenSsl(pem)
   if (refusal !== undefined) return `OpenSSL refuses it or its chain: ${refusal}`
-  const other = hosts.find(host => certificate.checkHost(host.replace('*', 'any'), { subject: 'never' }) === undefined)
-  if (other === undefined) return undefined
+  const uncoveredHost = hosts.find(
+    host => certificate.checkHost(host.replace('*', 'any'), { subject: 'never' }) === undefined,
+  )
+  if (uncoveredHost === undefined) return undefined
   const names = certificate.subjectAltName?.replaceAll('DNS:', '') ?? 'no name'
-  return `its certificate is not for ${other}, but for ${names}`
+  return `its certificate is not for ${uncoveredHost}, but for ${names}`
 }
 
 /** The validity period of a PEM file that has a certificate and a private key; undefined for other files. */

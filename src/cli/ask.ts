@@ -3,7 +3,7 @@ import type { CliContext } from './cli-context.ts'
 
 /** Maximum length of an answer. */
 const LINE_CHARACTERS_MAX = 64 * 1024
-const [INTERRUPT, END, BACKSPACE, DELETE] = ['\u0003', '\u0004', '\b', '\u007f']
+const [CTRL_C, CTRL_D, BACKSPACE, DELETE] = ['\u0003', '\u0004', '\b', '\u007f']
 
 /** Asks for a `y`, from a terminal or a pipe. Any other answer, and the end of the input, mean no. */
 export async function confirm(context: CliContext, question: string): Promise<boolean> {
@@ -38,9 +38,9 @@ export async function askHidden(context: CliContext, question: string): Promise<
     let text = ''
     for await (const chunk of chunksOf(context))
       for (const character of chunk) {
-        if (character === '\r' || character === '\n' || character === END) return text.trim()
+        if (character === '\r' || character === '\n' || character === CTRL_D) return text.trim()
         // A raw terminal sends ctrl-C as a character. The event is emitted because Windows cannot send signals.
-        if (character === INTERRUPT) process.emit('SIGINT', 'SIGINT')
+        if (character === CTRL_C) process.emit('SIGINT', 'SIGINT')
         else if (character === BACKSPACE || character === DELETE) text = Array.from(text).slice(0, -1).join('')
         else text += character
       }

@@ -5,7 +5,7 @@ import { currentContext } from '../client/resolve-endpoint.ts'
 import type { CliContext } from './cli-context.ts'
 import { errnoOf } from './file-error.ts'
 
-const PING_MS = 5_000
+const PING_TIMEOUT_MS = 5_000
 
 /** @returns a hint to append to the error if no local daemon was found but the user has a cluster; else empty */
 export async function unselectedClusterHint(context: CliContext, error: unknown): Promise<string> {
@@ -21,8 +21,8 @@ export async function unselectedClusterHint(context: CliContext, error: unknown)
  * @returns a hint to append to the error if that engine does not support the command; else empty
  */
 export async function otherEngineHint(context: CliContext, error: unknown): Promise<string> {
-  const isLacking = isUnknownRoute(error) || error instanceof NeedsShoalError
-  if (!isLacking) return ''
+  const isUnsupported = isUnknownRoute(error) || error instanceof NeedsShoalError
+  if (!isUnsupported) return ''
   const name = currentContext(context)
   if (name === DEFAULT_CONTEXT) return ''
   const version = await context
@@ -43,7 +43,7 @@ export async function explainLostStream(context: CliContext, error: unknown): Pr
   if (errnoOf(error) !== 'ECONNRESET' || messageOf(error) !== 'aborted') return undefined
   const lost = 'The connection to the daemon was closed'
   try {
-    await context.api().json('GET', '/version', { signal: AbortSignal.timeout(PING_MS) })
+    await context.api().json('GET', '/version', { signal: AbortSignal.timeout(PING_TIMEOUT_MS) })
     return lost
   } catch (cause) {
     return hasCode(cause, 'api-error') ? `${lost}. ${messageOf(cause)}` : lost

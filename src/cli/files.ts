@@ -42,7 +42,7 @@ function folderError(path: string): Error {
 }
 
 /** Writes a file atomically: after an error, the old one is unchanged. Only the owner may read it. */
-export async function writeWhole(source: Readable, path: string, signal: AbortSignal): Promise<void> {
+export async function writeAtomically(source: Readable, path: string, signal: AbortSignal): Promise<void> {
   const isFile = await stat(path).then(
     found => found.isFile(),
     () => true,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { posix, win32 } from 'node:path'
 import { test } from 'node:test'
-import { isLocalName, linuxMode, pathWithin } from './local-files.ts'
+import { isValidLocalName, linuxMode, pathWithin } from './local-files.ts'
 
 test('a path within a folder has slashes, and one above it or on another drive is outside', () => {
   assert.equal(pathWithin('C:\\app', 'c:\\App\\docker\\Dockerfile', win32), 'docker/Dockerfile')
@@ -17,8 +17,9 @@ test('files from Windows are executable, and only their owner may write them', (
 
 test('names that Windows would read as other files are not local names there', () => {
   for (const name of ['..\\x', 'a:b', '.. ', 'a.', 'NUL', 'aux.c', 'a?', 'a\nb']) {
-    assert.equal(isLocalName(name, win32), false, name)
-    assert.equal(isLocalName(name, posix), true, name)
+    assert.equal(isValidLocalName(name, win32), false, name)
+    assert.equal(isValidLocalName(name, posix), true, name)
   }
-  for (const name of ['.env', 'grüße 1.txt', 'auxiliary', 'null']) assert.equal(isLocalName(name, win32), true, name)
+  for (const name of ['.env', 'grüße 1.txt', 'auxiliary', 'null'])
+    assert.equal(isValidLocalName(name, win32), true, name)
 })

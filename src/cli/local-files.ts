@@ -16,8 +16,10 @@ export function withSlashes(text: string, rules: PathRules = path): string {
 
 /** The path of `inner` relative to `folder`, with slashes; undefined if it is outside, as on another drive. */
 export function pathWithin(folder: string, inner: string, rules: PathRules = path): string | undefined {
-  const way = rules.relative(folder, inner)
-  return rules.isAbsolute(way) || way.split(rules.sep)[0] === '..' ? undefined : withSlashes(way, rules)
+  const relativePath = rules.relative(folder, inner)
+  return rules.isAbsolute(relativePath) || relativePath.split(rules.sep)[0] === '..'
+    ? undefined
+    : withSlashes(relativePath, rules)
 }
 
 /** Windows has no bit for "executable". As with docker, every file gets it, and only the owner may write. */
@@ -26,22 +28,23 @@ export function linuxMode(mode: number, rules: PathRules = path): number {
 }
 
 /** Whether a Linux file name is also valid on this computer. */
-export function isLocalName(name: string, rules: PathRules = path): boolean {
+export function isValidLocalName(name: string, rules: PathRules = path): boolean {
   return rules.sep === '/' || !INVALID_WINDOWS_NAME.test(name)
 }
 
 /** Creates a symbolic link. @returns a warning if the link was skipped, which happens only on Windows */
-export function makeLink(target: string | Buffer, place: string | Buffer): string | undefined {
-  if (process.platform !== 'win32') return void symlinkSync(target, place)
+export function makeLink(target: string | Buffer, localPath: string | Buffer): string | undefined {
+  if (process.platform !== 'win32') return void symlinkSync(target, localPath)
   // Windows would log in to the server of a target such as //HOST/SHARE.
-  if (/^\/\/|[\\:]/.test(String(target))) return `skipped ${String(place)}: its target means another place on Windows`
+  if (/^\/\/|[\\:]/.test(String(target)))
+    return `skipped ${String(localPath)}: its target means another place on Windows`
   try {
-    symlinkSync(String(target), String(place))
-    if (lstatSync(place, { throwIfNoEntry: false }) !== undefined) return undefined
+    symlinkSync(String(target), String(localPath))
+    if (lstatSync(localPath, { throwIfNoEntry: false }) !== undefined) return undefined
   } catch (error) {
     if (errnoOf(error) !== 'EPERM') throw error
   }
-  return `skipped ${String(place)}: Windows makes symbolic links only in Developer Mode`
+  return `skipped ${String(localPath)}: Windows makes symbolic links only in Developer Mode`
 }
 
 /** Detects files of one transfer whose names collide on a case-insensitive file system. */
@@ -49,13 +52,15 @@ export class CaseClashes {
   readonly #pathsByFoldedName = new Map<string, string>()
 
   /** Records a file before it is written. @returns an error message if it would overwrite an earlier one */
-  add(place: string): string | undefined {
-    const folded = place.normalize().toLowerCase()
+  add(localPath: string): string | undefined {
+    const folded = localPath.normalize().toLowerCase()
     const earlier = this.#pathsByFoldedName.get(folded)
-    this.#pathsByFoldedName.set(folded, place)
-    if (earlier === undefined || earlier === place) return undefined
-    const [first, second] = [earlier, place].map(each => lstatSync(each, { bigint: true, throwIfNoEntry: false })?.ino)
+    this.#pathsByFoldedName.set(folded, localPath)
+    if (earlier === undefined || earlier === localPath) return undefined
+    const [first, second] = [earlier, localPath].map(
+      each => lstatSync(each, { bigint: true, throwIfNoEntry: false })?.ino,
+    )
     if (first === undefined || first !== second) return undefined
-    return `${earlier} and ${place} would be one file on this computer`
+    return `${earlier} and ${localPath} would be one file on this computer`
   }
 }

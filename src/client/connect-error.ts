@@ -16,7 +16,7 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
   const withHint = (message: string, kind: 'unavailable' | 'permission-denied' = 'unavailable'): Error =>
     new ShoalError(kind, 'cannot-connect', message, { cause: error })
   if (process.platform !== 'linux' && 'path' in endpoint && endpoint.kind !== 'ssh' && syscall === 'connect')
-    return withHint(laptopHint(where, code))
+    return withHint(cliOnlyHint(where, code))
   if (endpoint.kind === 'unix' && (code === 'EACCES' || code === 'EPERM'))
     return withHint(
       `You may not use the Shoal daemon at ${where}. ${permissionHint(endpoint.path)}`,
@@ -24,7 +24,7 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
     )
   if (UNREACHABLE.includes(code)) {
     const isCliOnly = !existsSync(SYSTEMD_UNIT) && findLauncher() === undefined
-    if (endpoint.kind === 'unix' && isCliOnly) return withHint(laptopHint(where, code))
+    if (endpoint.kind === 'unix' && isCliOnly) return withHint(cliOnlyHint(where, code))
     if (endpoint.kind === 'tcp' && endpoint.tls !== undefined && !('cert' in endpoint.tls) && !('token' in endpoint))
       return withHint(
         `Cannot connect to the Shoal daemon at ${where} (${code}). The dashboard's address needs a token: set ` +
@@ -53,7 +53,7 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
 }
 
 /** The hint for a CLI-only installation, where any local socket belongs to Docker Desktop or the like. */
-function laptopHint(where: string, code: string): string {
+function cliOnlyHint(where: string, code: string): string {
   const cause = where === DEFAULT_HOST ? 'No daemon is selected' : `Cannot connect to ${where} (${code})`
   return (
     `${cause}. Shoal's daemon runs on Linux hosts: set one up with "shoal machine add USER@HOST", or select one with ` +

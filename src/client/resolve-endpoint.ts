@@ -58,9 +58,9 @@ export async function resolveEndpoint(settings: ConnectionSettings): Promise<End
   const { environment, connection = {} } = settings
   const withToken = async (address: string, endpoint: Endpoint): Promise<Endpoint> => {
     if (!TOKEN_VARIABLES.some(each => environment[each] !== undefined)) return endpoint
-    const isChosen = (connection.host ?? connection.context) !== undefined
+    const isChosenByFlag = (connection.host ?? connection.context) !== undefined
     const ca = connection.tlscacert === undefined ? undefined : readPem(connection.tlscacert, '', true)
-    return (await import('./token-login.ts')).logIn(environment, { address, endpoint, isChosen, ca })
+    return (await import('./token-login.ts')).logIn(environment, { address, endpoint, isChosenByFlag, ca })
   }
   if (name === DEFAULT_CONTEXT)
     return withToken(defaultHost(settings), parseHost(defaultHost(settings), tlsOf(settings)))
@@ -98,17 +98,17 @@ function otherManagers(store: ContextStore, cluster: string, first: Endpoint): {
 
 /** TLS files from flags and variables; undefined without TLS. */
 function tlsOf({ environment, connection = {} }: ConnectionSettings): TlsMaterial | undefined {
-  const isVerified = connection.tlsverify ?? variable(environment, 'DOCKER_TLS_VERIFY') !== undefined
-  const isWanted = connection.tls === true || connection.tlsverify !== undefined
-  if (!isWanted && !isVerified && variable(environment, 'DOCKER_TLS') === undefined) return undefined
+  const verifiesServer = connection.tlsverify ?? variable(environment, 'DOCKER_TLS_VERIFY') !== undefined
+  const isRequestedByFlag = connection.tls === true || connection.tlsverify !== undefined
+  if (!isRequestedByFlag && !verifiesServer && variable(environment, 'DOCKER_TLS') === undefined) return undefined
   const folder = variable(environment, 'DOCKER_CERT_PATH') ?? configFolder(environment)
   return material(
-    isVerified || connection.tlscacert !== undefined
-      ? readPem(connection.tlscacert, join(folder, 'ca.pem'), isVerified)
+    verifiesServer || connection.tlscacert !== undefined
+      ? readPem(connection.tlscacert, join(folder, 'ca.pem'), verifiesServer)
       : undefined,
     readPem(connection.tlscert, join(folder, 'cert.pem'), false),
     readPem(connection.tlskey, join(folder, 'key.pem'), false),
-    isVerified,
+    verifiesServer,
   )
 }
 
@@ -116,13 +116,13 @@ function material(
   ca: Buffer | undefined,
   cert: Buffer | undefined,
   key: Buffer | undefined,
-  isVerified: boolean,
+  verifiesServer: boolean,
 ): TlsMaterial {
   return {
     ...(ca === undefined ? {} : { ca }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
-    ...(isVerified ? {} : { rejectUnauthorized: false }),
+    ...(verifiesServer ? {} : { rejectUnauthorized: false }),
   }
 }
 

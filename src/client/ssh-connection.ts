@@ -91,8 +91,8 @@ export class SshConnection extends Duplex {
 
 /** Arguments for ssh that run `docker system dial-stdio` on the host, or shoal's where there is no docker. */
 export function sshArguments({ host, user, port, path, isShoal, fallback }: SshEndpoint): readonly string[] {
-  const usual = isShoal === true ? ` --host ${DEFAULT_HOST}` : ''
-  const at = path === undefined ? usual : ` --host ${shellQuote(`unix://${path}`)}`
+  const defaultHostFlag = isShoal === true ? ` --host ${DEFAULT_HOST}` : ''
+  const hostFlag = path === undefined ? defaultHostFlag : ` --host ${shellQuote(`unix://${path}`)}`
   return [
     ...(user === undefined ? [] : ['-l', user]),
     ...(port === undefined ? [] : ['-p', String(port)]),
@@ -101,6 +101,6 @@ export function sshArguments({ host, user, port, path, isShoal, fallback }: SshE
     '-T',
     '--',
     host,
-    ['docker', 'shoal'].map(program => `${program}${at} system dial-stdio`).join(' || '),
+    ['docker', 'shoal'].map(program => `${program}${hostFlag} system dial-stdio`).join(' || '),
   ]
 }

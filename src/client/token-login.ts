@@ -12,7 +12,7 @@ export interface Target {
   readonly address: string
   readonly endpoint: Endpoint
   /** The daemon was selected with --host or --context, so the token variables may be meant for another one. */
-  readonly isChosen: boolean
+  readonly isChosenByFlag: boolean
   readonly ca: Buffer | undefined
 }
 
@@ -21,11 +21,11 @@ export interface Target {
  * @throws ShoalError `bad-token`; `api-error` if the exchange is refused
  */
 export async function logIn(environment: Environment, target: Target): Promise<Endpoint> {
-  const { address, endpoint, isChosen } = target
+  const { address, endpoint, isChosenByFlag } = target
   const [name] = ['SHOAL_TOKEN', 'SHOAL_ID_TOKEN'].filter(each => variable(environment, each) !== undefined)
   if (endpoint.kind !== 'tcp' || !/^https:/i.test(address.trim()) || endpoint.tls?.cert !== undefined) {
     // Do not silently ignore a token: the CI job would run with different rights than it was given.
-    if (name === undefined || isChosen) return endpoint
+    if (name === undefined || isChosenByFlag) return endpoint
     throw badToken(`${name} is set, but ${address} takes no token: set SHOAL_HOST to the dashboard's https:// address`)
   }
   const gate = gateOf(target, endpoint)

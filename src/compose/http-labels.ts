@@ -21,8 +21,8 @@ export function secretOf({ path, value }: HttpLabel): string | undefined {
   return ['auth', 'tls', 'verify'].includes(String(path.at(-1))) ? /^secret:(.+)$/.exec(value)?.[1] : undefined
 }
 
-function labelsBelow(words: readonly string[], value: unknown): readonly HttpLabel[] {
+function labelsBelow(keys: readonly string[], value: unknown): readonly HttpLabel[] {
   if (typeof value !== 'string' && !Array.isArray(value))
-    return Object.entries(value ?? {}).flatMap(([word, inner]) => labelsBelow([...words, word], inner))
-  return [{ name: PREFIX + words.join('.'), value: [value].flat().join(','), path: [HTTP_KEY, ...words] }]
+    return Object.entries(value ?? {}).flatMap(([key, inner]) => labelsBelow([...keys, key], inner))
+  return [{ name: PREFIX + keys.join('.'), value: [value].flat().join(','), path: [HTTP_KEY, ...keys] }]
 }

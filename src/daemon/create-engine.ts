@@ -107,16 +107,16 @@ function keptLogSupport(live: LiveConfig): KeptLogSupport {
 }
 
 /** Returns a cached reader of container defaults. Also sets this process's OOM score, on which tasks' scores depend. */
-async function createDefaults(config: DaemonConfig): Promise<(now: DaemonConfig) => ContainerDefaults> {
+async function createDefaults(config: DaemonConfig): Promise<(currentConfig: DaemonConfig) => ContainerDefaults> {
   const oomScoreOffset = protectFromOomKiller(config.oomScoreAdjust)
   const { blocks, bsize } = await statfs(config.dataRoot)
-  const read = (now: DaemonConfig): ContainerDefaults => ({
-    ...containerDefaults(now),
-    tasks: { oomScoreOffset, logFileBytes: now.taskLogCap ? logFileBytesOn(blocks * bsize) : 0 },
+  const read = (currentConfig: DaemonConfig): ContainerDefaults => ({
+    ...containerDefaults(currentConfig),
+    tasks: { oomScoreOffset, logFileBytes: currentConfig.taskLogCap ? logFileBytesOn(blocks * bsize) : 0 },
   })
   let known = { config, defaults: read(config) }
-  return now => {
-    if (now !== known.config) known = { config: now, defaults: read(now) }
+  return currentConfig => {
+    if (currentConfig !== known.config) known = { config: currentConfig, defaults: read(currentConfig) }
     return known.defaults
   }
 }
@@ -151,14 +151,14 @@ export function protectFromOomKiller(given: number | undefined, path = OOM_SCORE
     if (given !== 0) writeFileSync(path, String(given))
     return 0
   }
-  const own = Number(readFileSync(path, 'utf8'))
+  const daemonScore = Number(readFileSync(path, 'utf8'))
   // The service manager has already lowered the score.
-  if (own < 0) return 0
+  if (daemonScore < 0) return 0
   try {
     writeFileSync(path, String(-OOM_SCORE_MARGIN))
     return 0
   } catch {
     // Without CAP_SYS_RESOURCE, as in system containers.
-    return own + OOM_SCORE_MARGIN
+    return daemonScore + OOM_SCORE_MARGIN
   }
 }

@@ -8,7 +8,7 @@ import type { DaemonFeature } from './feature.ts'
  * Wraps a feature that stores resources. The first resource of a cluster raises the version that its managers need,
  * and the response to that request gets a warning.
  */
-export function warningOfDowngrade(feature: DaemonFeature): DaemonFeature {
+export function withDowngradeWarning(feature: DaemonFeature): DaemonFeature {
   return deps => {
     const api = feature(deps)
     return { ...api, routes: api.routes.map(route => (mayStore(route) ? withWarning(route, deps.control) : route)) }

@@ -13,15 +13,15 @@ import { pushedImagesApi } from './pushed-images/api/feature.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
 import { removedServicesApi } from './removed-services/api.ts'
 import { volumesApi } from './volumes/api/feature.ts'
-import { warningOfDowngrade } from '../daemon/warn-of-downgrade.ts'
+import { withDowngradeWarning } from '../daemon/warn-of-downgrade.ts'
 
 /** The features that add routes to the Engine API. */
 export const API_FEATURES: readonly DaemonFeature[] = [
-  warningOfDowngrade(accessApi),
-  warningOfDowngrade(alertsApi),
-  warningOfDowngrade(followApi),
-  warningOfDowngrade(previewsApi),
-  warningOfDowngrade(clusterBackupsApi),
+  withDowngradeWarning(accessApi),
+  withDowngradeWarning(alertsApi),
+  withDowngradeWarning(followApi),
+  withDowngradeWarning(previewsApi),
+  withDowngradeWarning(clusterBackupsApi),
   ingressApi,
   imageUpdatesApi,
   keptLogsApi,

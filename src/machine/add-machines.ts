@@ -4,7 +4,7 @@ import { nameOfNode } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { formCluster, type FormOptions, type Joiner } from './form-cluster.ts'
 import { KnownMachines, type MachineOrigin } from './known-machines.ts'
-import { machineProblem, onAll, refuse, type MachineDeps } from './machine-deps.ts'
+import { machineProblem, onAll, throwIfProblems, type MachineDeps } from './machine-deps.ts'
 import { Logins, type SshHost } from './ssh/ssh-host.ts'
 import { describeTarget } from './ssh/ssh-target.ts'
 import { checkClock } from './steps/clock.ts'
@@ -64,26 +64,27 @@ export async function addMachines(
 ): Promise<string | undefined> {
   const known = new KnownMachines(deps.environment)
   await using logins = new Logins(deps)
-  using own = new Packages(options.packageFiles ?? [], deps)
-  const { packages = own } = options
-  const seen = await onAll(machines, async machine =>
+  using defaultPackages = new Packages(options.packageFiles ?? [], deps)
+  const { packages = defaultPackages } = options
+  const inspected = await onAll(machines, async machine =>
     withPrivateAddress(await examine(machine, options, deps), options, deps),
   )
-  refuse(nameProblems(seen))
+  throwIfProblems(nameProblems(inspected))
   const cluster =
-    options.isAlone === true ? undefined : await findCluster(seen, options.clusterName, { ...deps, known, logins })
-  refuse(seen.flatMap(each => nameConflicts(each, cluster, known)))
-  const joiners = cluster === undefined ? [] : withAddresses(seen, cluster, options, known)
-  const withoutShoal = seen.filter(({ facts }) => facts.shoalVersion === '')
+    options.isAlone === true ? undefined : await findCluster(inspected, options.clusterName, { ...deps, known, logins })
+  throwIfProblems(inspected.flatMap(each => nameConflicts(each, cluster, known)))
+  const joiners = cluster === undefined ? [] : withAddresses(inspected, cluster, options, known)
+  const withoutShoal = inspected.filter(({ facts }) => facts.shoalVersion === '')
   for (const { facts } of withoutShoal) await packages.check(facts.architecture, facts.family)
-  reportOtherVersions(seen, cluster, deps)
+  reportOtherVersions(inspected, cluster, deps)
   if (options.isCheck === true) return undefined
 
   for (const { host, facts } of withoutShoal) await packages.provide({ host, facts, cluster: cluster?.name })
-  await onAll(seen, async each => install(each, packages, options, deps))
+  await onAll(inspected, async each => install(each, packages, options, deps))
   if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...deps, known, logins })
   else
-    for (const each of seen) await known.save({ ...known.find(each.name), Name: each.name, ...originOf(each, known) })
+    for (const each of inspected)
+      await known.save({ ...known.find(each.name), Name: each.name, ...originOf(each, known) })
   return cluster?.name
 }
 
@@ -106,7 +107,7 @@ export async function checkCluster(
   })
   if (existing === undefined && role === 'worker') throw machineProblem(NO_MANAGER)
   const taken = [name, ...(existing?.nodes.map(nameOfNode) ?? [])]
-  refuse(
+  throwIfProblems(
     names
       .filter(each => taken.includes(each))
       .map(each => `${each}: the cluster or one of its nodes has this name. Choose another, or remove a lost node`),
@@ -116,31 +117,31 @@ export async function checkCluster(
 async function examine(machine: NewMachine, options: AddOptions, deps: MachineDeps): Promise<InspectedMachine> {
   const { host } = machine
   const facts = await readFacts(host)
-  const seen = { ...machine, name: host.hostname, ssh: describeTarget(host.target), facts }
-  deps.report(seen.name, 'reach', `${seen.ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
-  refuse(fitProblems(seen, options.besideDocker === true))
-  deps.report(seen.name, 'fit', (await checkClock(host, options.isCheck !== true, deps)) || 'ok')
-  for (const note of facts.notes) deps.report(seen.name, 'fit', note)
-  if (facts.shoalVersion === '') return { ...seen, membership: undefined }
+  const inspected = { ...machine, name: host.hostname, ssh: describeTarget(host.target), facts }
+  deps.report(inspected.name, 'reach', `${inspected.ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
+  throwIfProblems(fitProblems(inspected, options.besideDocker === true))
+  deps.report(inspected.name, 'fit', (await checkClock(host, options.isCheck !== true, deps)) || 'ok')
+  for (const note of facts.notes) deps.report(inspected.name, 'fit', note)
+  if (facts.shoalVersion === '') return { ...inspected, membership: undefined }
   if (options.isCheck !== true) await startDaemon(host, deps)
-  return { ...seen, membership: await settledMembership(host, deps) }
+  return { ...inspected, membership: await settledMembership(host, deps) }
 }
 
 async function withPrivateAddress(
-  seen: InspectedMachine,
+  inspected: InspectedMachine,
   { isAlone, privateSubnet }: AddOptions,
   deps: MachineDeps,
 ): Promise<InspectedMachine> {
-  const { host, origin, privateAddress, facts, membership } = seen
+  const { host, origin, privateAddress, facts, membership } = inspected
   const willJoin = origin !== undefined && membership === undefined && isAlone !== true
-  if (!willJoin || privateAddress === undefined || facts.addresses.includes(privateAddress)) return seen
-  if (privateSubnet !== undefined && !isInSubnet(privateAddress, privateSubnet)) return seen
-  return { ...seen, facts: await awaitPrivateAddress(host, privateAddress, deps) }
+  if (!willJoin || privateAddress === undefined || facts.addresses.includes(privateAddress)) return inspected
+  if (privateSubnet !== undefined && !isInSubnet(privateAddress, privateSubnet)) return inspected
+  return { ...inspected, facts: await awaitPrivateAddress(host, privateAddress, deps) }
 }
 
 /** Warns if new hosts, which get the CLI's version of Shoal, will differ from the cluster's leader. */
 function reportOtherVersions(
-  seen: readonly InspectedMachine[],
+  inspected: readonly InspectedMachine[],
   cluster: TargetCluster | undefined,
   deps: MachineDeps,
 ): void {
@@ -148,7 +149,7 @@ function reportOtherVersions(
   const version = leader?.Description?.Engine?.EngineVersion?.replace(/\+.*/, '') ?? VERSION
   if (version === VERSION) return
   const text = `the leader has Shoal ${version}, and this command line ${VERSION}: see "shoal machine upgrade"`
-  for (const { name, facts } of seen) if (facts.shoalVersion === '') deps.report(name, 'fit', text)
+  for (const { name, facts } of inspected) if (facts.shoalVersion === '') deps.report(name, 'fit', text)
 }
 
 /** Returns an error message if another node, machine or context already has this host's name. */
@@ -164,23 +165,23 @@ function nameConflicts(
         `; or remove a lost node: shoal machine rm -f ${name}`,
     ]
   const other = known.find(name)
-  const isOther = other !== undefined && other.SSH !== ssh && other.NodeID !== (membership?.NodeID ?? '')
-  if (isOther) return [nameConflictMessage(ssh, name, `the known machine ${other.SSH}`)]
+  const isDifferentMachine = other !== undefined && other.SSH !== ssh && other.NodeID !== (membership?.NodeID ?? '')
+  if (isDifferentMachine) return [nameConflictMessage(ssh, name, `the known machine ${other.SSH}`)]
   return known.isTaken(name, 'ShoalMachine') || name === cluster?.name
     ? [nameConflictMessage(ssh, name, 'a context')]
     : []
 }
 
 function withAddresses(
-  seen: readonly InspectedMachine[],
+  inspected: readonly InspectedMachine[],
   { existing }: TargetCluster,
   { privateSubnet }: AddOptions,
   known: KnownMachines,
 ): readonly Joiner[] {
-  const fresh = seen.filter(({ membership }) => membership === undefined)
-  if (existing === undefined && fresh.every(({ role }) => role === 'worker')) throw machineProblem(NO_MANAGER)
+  const nonMembers = inspected.filter(({ membership }) => membership === undefined)
+  if (existing === undefined && nonMembers.every(({ role }) => role === 'worker')) throw machineProblem(NO_MANAGER)
   const addresses = chooseAddresses(
-    fresh.map(({ name, facts, host, privateAddress = '' }) => ({
+    nonMembers.map(({ name, facts, host, privateAddress = '' }) => ({
       name,
       addresses: facts.addresses,
       preferred: [privateAddress, host.login.sshAddress],
@@ -190,12 +191,12 @@ function withAddresses(
       manager: existing?.nodes.find(({ ManagerStatus }) => ManagerStatus?.Leader)?.Status?.Addr,
     },
   )
-  return seen.map(each => ({
+  return inspected.map(each => ({
     host: each.host,
     role: each.role,
     origin: originOf(each, known),
     nodeId: each.membership?.NodeID,
-    address: each.membership?.NodeAddr ?? addresses[fresh.indexOf(each)] ?? '',
+    address: each.membership?.NodeAddr ?? addresses[nonMembers.indexOf(each)] ?? '',
   }))
 }
 

@@ -1,7 +1,7 @@
 import { checkClusterName, nameOfCluster, nameOfNode, originOfNode, readMembership } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, urlOf, type KnownMachine } from './known-machines.ts'
-import { machineProblem, refuse, type MachineDeps } from './machine-deps.ts'
+import { machineProblem, throwIfProblems, type MachineDeps } from './machine-deps.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts } from './steps/host-facts.ts'
@@ -10,7 +10,11 @@ import { readFacts } from './steps/host-facts.ts'
  * Writes contexts for a manager's cluster and all its nodes, and forgets machines that have left it. Changes no host.
  * @returns the name of the cluster's context
  */
-export async function attachCluster(manager: SshHost, asked: string | undefined, deps: MachineDeps): Promise<string> {
+export async function attachCluster(
+  manager: SshHost,
+  requestedName: string | undefined,
+  deps: MachineDeps,
+): Promise<string> {
   const known = new KnownMachines(deps.environment)
   const { shoalVersion, hasDockerd } = await readFacts(manager)
   const membership = shoalVersion === '' ? {} : await readMembership(manager)
@@ -20,21 +24,21 @@ export async function attachCluster(manager: SshHost, asked: string | undefined,
     throw machineProblem(`${manager.hostname}: it is not a manager of a cluster. ${remedy}`)
   }
   const [swarm, nodes] = [await manager.api().get('/swarm'), await manager.api().get('/nodes')]
-  const Cluster = asked ?? nameOfCluster(swarm, known)
+  const Cluster = requestedName ?? nameOfCluster(swarm, known)
   checkClusterName(Cluster, swarm.ID, known)
   const self = nodes.find(({ ID }) => ID === membership.NodeID) ?? {}
   const foundersUser = parseSshTarget(originOfNode(self)?.SSH ?? 'unknown').user
   const before = known.list()
   const machines = nodes.map((node): KnownMachine => {
     const origin = originOfNode(node) ?? { SSH: node.Status?.Addr ?? '', Driver: SSH_DRIVER, HasDockerd: hasDockerd }
-    const { user, ...place } = parseSshTarget(origin.SSH)
+    const { user, ...hostAndPort } = parseSshTarget(origin.SSH)
     // Where the cluster's creator used the same SSH user as on this manager, substitute the caller's user.
-    const own = user === undefined || user === foundersUser ? manager.target.user : user
-    const target = node === self ? manager.target : { ...place, ...(own !== undefined && { user: own }) }
+    const sshUser = user === undefined || user === foundersUser ? manager.target.user : user
+    const target = node === self ? manager.target : { ...hostAndPort, ...(sshUser !== undefined && { user: sshUser }) }
     const SSH = before.find(({ NodeID }) => NodeID === node.ID && node !== self)?.SSH ?? describeTarget(target)
     return { ...origin, Name: nameOfNode(node), SSH, Cluster, NodeID: node.ID ?? '', Role: node.Spec?.Role ?? 'worker' }
   })
-  refuse(
+  throwIfProblems(
     machines
       .filter(({ Name }) => known.isTaken(Name, 'ShoalMachine') || (known.find(Name)?.Cluster ?? Cluster) !== Cluster)
       .map(({ Name }) => `${Name}: another context has this name. Remove it first: shoal context rm ${Name}`),

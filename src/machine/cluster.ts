@@ -69,8 +69,8 @@ export function originOfNode({ Spec }: Node): MachineOrigin | undefined {
 
 /** The cluster's local context name, or else the name that it was created with. */
 export function nameOfCluster({ ID, Spec }: Swarm, known: KnownMachines): string {
-  const here = known.clusters().find(({ id }) => id === ID)?.name
-  return here ?? Spec?.Labels?.[CLUSTER_NAME_LABEL] ?? DEFAULT_CLUSTER_NAME
+  const localName = known.clusters().find(({ id }) => id === ID)?.name
+  return localName ?? Spec?.Labels?.[CLUSTER_NAME_LABEL] ?? DEFAULT_CLUSTER_NAME
 }
 
 /** @throws ShoalError `machine-problems` if the name belongs to another cluster or context */

@@ -44,12 +44,13 @@ export function describeBilled({ driverName, quoted }: Orders, { environment, si
   if (driverName === 'local') return ''
   const known = new KnownMachines(environment)
   const names = quoted.map(([{ name }]) => name)
-  const idle = names.filter(name => known.find(name) !== undefined && known.find(name)?.NodeID === undefined)
+  const unjoined = names.filter(name => known.find(name) !== undefined && known.find(name)?.NodeID === undefined)
   const [order] = quoted.find(([{ name }]) => known.find(name) === undefined) ?? []
   const region = order?.options.region === undefined ? '' : ` --region ${order.options.region}`
   return [
-    idle.length > 0 &&
-      `Billed at ${driverName}, and in no cluster: ${idle.join(', ')}. To delete: shoal machine rm ${idle.join(' ')}`,
+    unjoined.length > 0 &&
+      `Billed at ${driverName}, and in no cluster: ${unjoined.join(', ')}. To delete: ` +
+        `shoal machine rm ${unjoined.join(' ')}`,
     // After an interrupt, the driver cannot check what it has created.
     signal.aborted &&
       order !== undefined &&

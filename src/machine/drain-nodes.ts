@@ -52,7 +52,7 @@ export function refuseStrandedData(name: string, problems: readonly string[], de
 export class DrainedNodes {
   readonly #manager: ApiClient | undefined
   readonly #deps: MachineDeps
-  readonly #before = new Set<Node>()
+  readonly #originalNodes = new Set<Node>()
 
   constructor(manager: ApiClient | undefined, deps: MachineDeps) {
     this.#manager = manager
@@ -60,13 +60,13 @@ export class DrainedNodes {
   }
 
   async add(node: Node): Promise<void> {
-    this.#before.add(node)
+    this.#originalNodes.add(node)
     await this.#change(node, { Availability: 'drain' })
   }
 
   /** Exempts a node from `restore`, once it begins to leave its cluster. */
-  keep(node: Node): void {
-    this.#before.delete(node)
+  skipRestore(node: Node): void {
+    this.#originalNodes.delete(node)
   }
 
   /**
@@ -74,7 +74,7 @@ export class DrainedNodes {
    * @returns a line for each node with its state, and the command that restores it if this has failed
    */
   async restore(): Promise<string> {
-    const lines = await onAll([...this.#before], async node => {
+    const lines = await onAll([...this.#originalNodes], async node => {
       const { Availability = 'active', Role = 'worker' } = node.Spec ?? {}
       const name = nameOfNode(node)
       try {

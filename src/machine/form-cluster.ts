@@ -40,18 +40,18 @@ export async function formCluster(
   deps: FindClusterDeps,
 ): Promise<void> {
   const { name, existing } = cluster
-  const fresh = joiners.filter(({ nodeId }) => nodeId === undefined)
-  const ports = portsOfCluster(cluster, fresh, options)
+  const nonMembers = joiners.filter(({ nodeId }) => nodeId === undefined)
+  const ports = portsOfCluster(cluster, nonMembers, options)
   const peers = joiners.map(({ host, address, nodeId }): Peer => ({ host, address, isNew: nodeId === undefined }))
-  const members = fresh.length === 0 ? [] : await otherMembers(joiners, existing?.nodes ?? [], options, deps)
+  const members = nonMembers.length === 0 ? [] : await otherMembers(joiners, existing?.nodes ?? [], options, deps)
   await openPorts([...peers, ...members], ports, options.openFirewall === true, deps)
 
   const managers = existing?.nodes.filter(({ Spec }) => Spec?.Role === 'manager').length ?? 0
   const roles = assignRoles(
-    fresh.map(({ role }) => role),
+    nonMembers.map(({ role }) => role),
     managers,
   )
-  const founder = existing === undefined ? fresh[roles.indexOf('manager')] : undefined
+  const founder = existing === undefined ? nonMembers[roles.indexOf('manager')] : undefined
   const manager = existing?.manager ?? founder?.host
   if (manager === undefined) return
   if (founder !== undefined)
@@ -59,25 +59,29 @@ export async function formCluster(
   // One after another: Raft changes one member at a time.
   for (const joiner of new Set([...(founder === undefined ? [] : [founder]), ...joiners])) {
     const { host, address } = joiner
-    const role = roles[fresh.indexOf(joiner)]
+    const role = roles[nonMembers.indexOf(joiner)]
     if (role !== undefined && joiner !== founder)
       await joinCluster(host, { address, role, port: ports.swarmPort }, manager)
-    const now = await record(joiner, manager, name, deps)
+    const currentRole = await recordMachine(joiner, manager, name, deps)
     const encryption = ports.isEncrypted ? '; its addresses are public, so overlay networks are encrypted' : ''
     const outcome =
-      joiner === founder ? `founded ${name}${encryption}` : `${now}${role === undefined ? ' already' : ''}`
+      joiner === founder ? `founded ${name}${encryption}` : `${currentRole}${role === undefined ? ' already' : ''}`
     deps.report(host.hostname, 'join', outcome)
   }
   if (managers + roles.filter(role => role === 'manager').length === 2)
     deps.report(name, 'join', 'with two managers, the loss of either stops all changes: add a third')
 }
 
-function portsOfCluster({ existing }: TargetCluster, fresh: readonly Joiner[], options: FormOptions): ClusterPorts {
+function portsOfCluster(
+  { existing }: TargetCluster,
+  nonMembers: readonly Joiner[],
+  options: FormOptions,
+): ClusterPorts {
   if (existing === undefined)
     return {
       swarmPort: options.swarmPort ?? SWARM_PORT,
       dataPathPort: options.dataPathPort ?? VXLAN_PORT,
-      isEncrypted: !fresh.every(({ address }) => isPrivate(address)),
+      isEncrypted: !nonMembers.every(({ address }) => isPrivate(address)),
     }
   const [address = ''] = existing.nodes.flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? [])
   return {
@@ -113,7 +117,7 @@ async function otherMembers(
   return peers
 }
 
-async function record(joiner: Joiner, manager: SshHost, cluster: string, deps: FindClusterDeps): Promise<Role> {
+async function recordMachine(joiner: Joiner, manager: SshHost, cluster: string, deps: FindClusterDeps): Promise<Role> {
   const { known } = deps
   const Name = joiner.host.hostname
   const NodeID = joiner.nodeId ?? (await readMembership(joiner.host)).NodeID ?? ''

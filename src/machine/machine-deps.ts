@@ -53,12 +53,12 @@ export async function onAll<Item, Result>(
 ): Promise<readonly Result[]> {
   const limiter = new Limiter(PARALLEL_MAX)
   const results = await Promise.allSettled(items.map(async item => limiter.run(async () => step(item))))
-  refuse(results.flatMap(result => (result.status === 'rejected' ? [messageOf(result.reason)] : [])))
+  throwIfProblems(results.flatMap(result => (result.status === 'rejected' ? [messageOf(result.reason)] : [])))
   return results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
 }
 
 /** @throws ShoalError `machine-problems`, unless there are none */
-export function refuse(problems: readonly string[]): void {
+export function throwIfProblems(problems: readonly string[]): void {
   if (problems.length > 0) throw machineProblem(problems.join('\n'))
 }
 

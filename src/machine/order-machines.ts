@@ -3,7 +3,7 @@ import { checkCluster, type AddOptions } from './add-machines.ts'
 import { openDriver } from './drivers/driver-table.ts'
 import type { DriverOptions, MachineDriver, MachineOrder, Quote } from './drivers/driver.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, refuse, type MachineDeps } from './machine-deps.ts'
+import { machineProblem, throwIfProblems, type MachineDeps } from './machine-deps.ts'
 import { runTool } from './ssh/run-tool.ts'
 import { sshSettings } from './ssh/ssh-config.ts'
 import { onlyCluster } from './steps/find-cluster.ts'
@@ -46,7 +46,7 @@ export async function orderMachines(
 ): Promise<Orders> {
   const { driver: driverName } = request
   const known = new KnownMachines(deps.environment)
-  refuse(names.flatMap(name => nameProblem(name, driverName, known)))
+  throwIfProblems(names.flatMap(name => nameProblem(name, driverName, known)))
   const driver = await openDriver(driverName, deps)
   const { key: sshPublicKey, warning } = await choosePublicKey(request.keyFile, deps)
   const orders = names.map(name => ({ name, sshPublicKey, options: optionsOf(name, request, known) }))
@@ -59,7 +59,7 @@ export async function orderMachines(
   const systems = quotes.flatMap(({ system }) => system ?? [])
   // Check the cluster only if all machines are new: existing ones may be its managers, and may be stopped.
   if (systems.length === names.length) await checkCluster(names, request.role, request, deps)
-  for (const system of systems) await findPackage(system, request.packages)
+  for (const system of systems) await checkPackage(system, request.packages)
   return { driverName, driver, quoted }
 }
 
@@ -82,7 +82,7 @@ function pick(options: DriverOptions, names: readonly string[]): DriverOptions {
 }
 
 /** Checks that there is a package for the image. If its name reveals no distribution, either deb or rpm passes. */
-async function findPackage({ architecture, image }: NonNullable<Quote['system']>, packages: Packages): Promise<void> {
+async function checkPackage({ architecture, image }: NonNullable<Quote['system']>, packages: Packages): Promise<void> {
   if (DNF_SYSTEMS.test(image)) await packages.check(architecture, 'dnf')
   else
     await packages.check(architecture).catch(async (error: unknown) => {

@@ -30,11 +30,11 @@ export async function powerMachine(
   await driver.act(found, action, deps.signal)
   if (action !== 'start') return
   const target = targetOf((await driver.find(Name, Options, deps.signal)) ?? found)
-  const isMoved = target.host !== parseSshTarget(machine.SSH).host
-  if (isMoved) await forgetHostKey(target, deps)
+  const hasNewAddress = target.host !== parseSshTarget(machine.SSH).host
+  if (hasNewAddress) await forgetHostKey(target, deps)
   await using logins = new Logins(deps)
-  await startDaemon(await awaitBoot(isMoved ? target : parseSshTarget(machine.SSH), logins, deps), deps)
-  if (isMoved) await recordNewAddress({ ...machine, SSH: describeTarget(target) }, deps)
+  await startDaemon(await awaitBoot(hasNewAddress ? target : parseSshTarget(machine.SSH), logins, deps), deps)
+  if (hasNewAddress) await recordNewAddress({ ...machine, SSH: describeTarget(target) }, deps)
 }
 
 /** Some providers give a machine another public address at each start. */

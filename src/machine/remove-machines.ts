@@ -51,33 +51,36 @@ export function majorityProblem(nodes: readonly Node[], ids: readonly (string | 
 export async function removeMachines(
   machines: readonly KnownMachine[],
   { isForced, confirm }: RemoveOptions,
-  given: MachineDeps,
+  baseDeps: MachineDeps,
 ): Promise<void> {
-  const parts = { ...given, isForced, known: new KnownMachines(given.environment) }
+  const deps = { ...baseDeps, isForced, known: new KnownMachines(baseDeps.environment) }
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
-    const going = machines.filter(({ Cluster }) => Cluster === cluster)
-    const ids = going.map(({ NodeID }) => NodeID)
-    const staying = parts.known.membersOf(cluster ?? '').filter(({ NodeID }) => !ids.includes(NodeID))
+    const leaving = machines.filter(({ Cluster }) => Cluster === cluster)
+    const ids = leaving.map(({ NodeID }) => NodeID)
+    const staying = deps.known.membersOf(cluster ?? '').filter(({ NodeID }) => !ids.includes(NodeID))
     await using host =
       cluster === undefined
         ? undefined
-        : await attempt(cluster, parts, async () => openManager(cluster, [...staying, ...going], parts))
+        : await attempt(cluster, deps, async () => openManager(cluster, [...staying, ...leaving], deps))
     const manager = host?.api()
     const nodes = (await manager?.get('/nodes')) ?? []
     const problem = majorityProblem(nodes, ids)
     if (problem !== undefined) throw machineProblem(problem)
-    const isEnding = nodes.length > 0 && nodes.every(({ ID }) => ids.includes(ID))
-    const end = isEnding ? [`The cluster ${cluster ?? ''} ends, with its services, secrets and configs.`] : []
+    const removesWholeCluster = nodes.length > 0 && nodes.every(({ ID }) => ids.includes(ID))
+    const end = removesWholeCluster
+      ? [`The cluster ${cluster ?? ''} ends, with its services, secrets and configs.`]
+      : []
     const volumes = manager === undefined ? [] : await listVolumes(manager)
-    const lost = volumesLost(going, volumes, isEnding)
-    if (lost.length > 0 && !isEnding && !isForced)
+    const lost = volumesLost(leaving, volumes, removesWholeCluster)
+    if (lost.length > 0 && !removesWholeCluster && !isForced)
       throw machineProblem(
         `${lost.join('\n')}\nMove each with \`shoal volume move\`, remove it with \`docker volume rm\`, or add --force`,
       )
-    const members = isEnding ? [] : nodes.filter(({ ID }) => ids.includes(ID))
-    if (!isForced) await onAll(going, async machine => checkAccess(machine, parts))
-    if (manager !== undefined) await checkDrain(manager, members, volumes, parts)
-    if (await confirm([...going.map(describeRemoval), ...lost, ...end])) await removeAll(going, members, manager, parts)
+    const members = removesWholeCluster ? [] : nodes.filter(({ ID }) => ids.includes(ID))
+    if (!isForced) await onAll(leaving, async machine => checkAccess(machine, deps))
+    if (manager !== undefined) await checkDrain(manager, members, volumes, deps)
+    if (await confirm([...leaving.map(describeRemoval), ...lost, ...end]))
+      await removeAll(leaving, members, manager, deps)
   }
 }
 
@@ -105,7 +108,7 @@ async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMa
 
 /** @param members the nodes to drain; empty if the whole cluster is removed */
 async function removeAll(
-  going: readonly KnownMachine[],
+  leaving: readonly KnownMachine[],
   members: readonly Node[],
   manager: ApiClient | undefined,
   deps: RemoveDeps,
@@ -114,16 +117,16 @@ async function removeAll(
   const removeEach = async (): Promise<void> => {
     // Drain all nodes first, so that no task moves to a node that is removed next.
     for (const node of members) await drained.add(node)
-    for (const machine of going) {
+    for (const machine of leaving) {
       const { Name, NodeID } = machine
       const node = members.find(({ ID }) => ID === NodeID)
       if (manager !== undefined && node !== undefined) {
         await awaitVolumes(machine, node, manager, deps)
         await retire(machine, node, manager, deps)
-        drained.keep(node)
+        drained.skipRestore(node)
       }
       await withUnfinishedNote(
-        () => `${Name} is partly removed. To finish: shoal machine rm ${namesFrom(going, machine)}`,
+        () => `${Name} is partly removed. To finish: shoal machine rm ${namesFrom(leaving, machine)}`,
         async () => removeOne(machine, node, manager, deps),
       )
     }
@@ -163,15 +166,15 @@ function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
 
 /** A message for each service volume that would be deleted with its machine. A drain moves only volumes in use. */
 export function volumesLost(
-  going: readonly Pick<KnownMachine, 'Name' | 'NodeID' | 'Driver'>[],
+  leaving: readonly Pick<KnownMachine, 'Name' | 'NodeID' | 'Driver'>[],
   volumes: readonly Pick<StickyVolumeJson, 'Name' | 'NodeID' | 'Services'>[],
-  isEnding: boolean,
+  removesWholeCluster: boolean,
 ): readonly string[] {
-  return going
+  return leaving
     .filter(({ Driver }) => Driver !== SSH_DRIVER)
     .flatMap(machine =>
       volumes
-        .filter(({ NodeID, Services }) => NodeID === machine.NodeID && (isEnding || Services.length === 0))
+        .filter(({ NodeID, Services }) => NodeID === machine.NodeID && (removesWholeCluster || Services.length === 0))
         .map(({ Name }) => `The volume ${Name}, which a service has used, would be deleted with ${machine.Name}.`),
     )
 }
@@ -219,9 +222,9 @@ async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, de
 
 async function leave({ SSH, NodeID }: KnownMachine, deps: MachineDeps): Promise<'left'> {
   await using host = await SshHost.open(parseSshTarget(SSH), deps)
-  const { NodeID: present = '', LocalNodeState } = await readMembership(host)
+  const { NodeID: currentNodeId = '', LocalNodeState } = await readMembership(host)
   // The host may have left in an interrupted run, or joined another cluster since.
-  if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(present))
+  if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(currentNodeId))
     await host.api().post('/swarm/leave', undefined, { force: true })
   return 'left'
 }

@@ -3,7 +3,7 @@ import { withUnfinishedNote } from '../base/unfinished.ts'
 import { VERSION } from '../base/version.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS, openManager } from './cluster.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, onAll, refuse, waitFor, type MachineDeps } from './machine-deps.ts'
+import { machineProblem, onAll, throwIfProblems, waitFor, type MachineDeps } from './machine-deps.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts, type HostFacts } from './steps/host-facts.ts'
@@ -38,7 +38,7 @@ export async function upgradeMachines(
     await using manager = cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), deps)
     const nodes = (await manager?.api().get('/nodes')) ?? []
     const members = machines.filter(({ Cluster }) => Cluster === cluster)
-    refuse(
+    throwIfProblems(
       nodes
         .filter(node => node.Spec?.Role === 'manager' && !isNodeReady(node))
         .map(
@@ -77,8 +77,8 @@ async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, dep
   await using host = await SshHost.open(parseSshTarget(SSH), deps)
   const facts = await readFacts(host)
   const { shoalVersion, problems, architecture, family } = facts
-  refuse(problems.map(problem => `${Name}: ${problem}`))
-  if (!packages.areNamed && isNewer(shoalVersion, VERSION))
+  throwIfProblems(problems.map(problem => `${Name}: ${problem}`))
+  if (!packages.hasExplicitFiles && isNewer(shoalVersion, VERSION))
     throw machineProblem(
       `${Name}: it has ${shoalVersion}, and this command line would install ${VERSION}. ` +
         'Upgrade the command line, or go back on purpose with --package',

@@ -22,10 +22,12 @@ export function hostLinks(
   const all = Object.entries(interfaces).flatMap(([name, infos = []]) =>
     infos.filter(({ address }) => !LINK_LOCAL.test(address)).map(({ address }) => ({ name, address })),
   )
-  const outer = all.filter(({ name }) => !OWN_INTERFACES.test(name))
-  const data = all.find(({ address }) => address === dataAddress)
-  const mtus = [data && mtuOf(data.name), pathMtu].filter(mtu => mtu !== undefined)
-  const nearestFirst = [...outer.filter(({ name }) => name === data?.name), ...outer].map(({ address }) => address)
+  const external = all.filter(({ name }) => !OWN_INTERFACES.test(name))
+  const dataPathLink = all.find(({ address }) => address === dataAddress)
+  const mtus = [dataPathLink && mtuOf(dataPathLink.name), pathMtu].filter(mtu => mtu !== undefined)
+  const nearestFirst = [...external.filter(({ name }) => name === dataPathLink?.name), ...external].map(
+    ({ address }) => address,
+  )
   return {
     addresses: [...new Set(nearestFirst)].filter(address => address !== dataAddress).slice(0, ADDRESSES_MAX),
     mtu: mtus.length === 0 ? 0 : Math.min(...mtus),

@@ -6,8 +6,8 @@ const OS_RELEASE = '/etc/os-release'
 
 /** This host's package manager, for remedies. Checks os-release too, since a host can have both apt-get and dnf. */
 export function hostFamily(): Family | undefined {
-  const isRedHats = /^ID(?:_LIKE)?=.*\b(?:rhel|fedora)\b/m.test(osRelease())
-  if (!isRedHats && existsSync('/usr/bin/apt-get')) return 'apt'
+  const isRedHatFamily = /^ID(?:_LIKE)?=.*\b(?:rhel|fedora)\b/m.test(osRelease())
+  if (!isRedHatFamily && existsSync('/usr/bin/apt-get')) return 'apt'
   return existsSync('/usr/bin/dnf') ? 'dnf' : undefined
 }
 

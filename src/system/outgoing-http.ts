@@ -4,7 +4,7 @@ import https from 'node:https'
 import { Readable } from 'node:stream'
 import { checkServerIdentity } from 'node:tls'
 import { VERSION } from '../base/version.ts'
-import { proxiesIn, proxyUnlessNear, type Proxies } from './proxy-rules.ts'
+import { proxiesIn, proxyUnlessPrivate, type Proxies } from './proxy-rules.ts'
 import { systemRoots } from './system-roots.ts'
 
 const SILENCE_TIMEOUT_MS = 60_000
@@ -20,7 +20,7 @@ export async function agentFor(
   proxies: Proxies | undefined,
   options: https.AgentOptions = {},
 ): Promise<http.Agent> {
-  const proxy = await proxyUnlessNear(url, proxies ?? proxiesIn(process.env))
+  const proxy = await proxyUnlessPrivate(url, proxies ?? proxiesIn(process.env))
   const isSecure = url.protocol === 'https:'
   if (proxy === undefined)
     return isSecure ? new https.Agent({ ...options, ca: options.ca ?? (await systemRoots()) }) : new http.Agent(options)

@@ -14,7 +14,7 @@ const PRIVATE_RANGES = '10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,16
  * Timeout of the probe for a direct connection. Behind a proxy, DNS queries and connection attempts may get no response
  * at all.
  */
-const NEAR_TIMEOUT_MS = 2_000
+const DIRECT_PROBE_TIMEOUT_MS = 2_000
 
 export function proxiesIn(env: Readonly<Record<string, string | undefined>>): Proxies {
   const read = (name: string): string | undefined => env[name] || env[name.toLowerCase()] || undefined
@@ -32,16 +32,16 @@ export function proxyEnvironment({ http = '', https = '', none = '' }: Proxies =
 /**
  * Like proxyFor(), but a private address that answers needs no proxy: it may be a node, which the proxy cannot reach.
  */
-export async function proxyUnlessNear(url: URL, proxies: Proxies): Promise<string | undefined> {
+export async function proxyUnlessPrivate(url: URL, proxies: Proxies): Promise<string | undefined> {
   const proxy = proxyFor(url, proxies)
   if (proxy === undefined) return undefined
-  const signal = AbortSignal.timeout(NEAR_TIMEOUT_MS)
+  const signal = AbortSignal.timeout(DIRECT_PROBE_TIMEOUT_MS)
   const found = dns.lookup(url.hostname.replace(/^\[|\]$/g, ''), { all: true }).catch(() => [])
-  const near = (await abortable(found, signal).catch(() => [])).find(({ address }) =>
+  const privateHost = (await abortable(found, signal).catch(() => [])).find(({ address }) =>
     PRIVATE_RANGES.split(',').some(range => covers(range, address, '')),
   )
-  if (near === undefined) return proxy
-  const socket = connect({ host: near.address, port: Number(portOf(url)), signal })
+  if (privateHost === undefined) return proxy
+  const socket = connect({ host: privateHost.address, port: Number(portOf(url)), signal })
   return new Promise<string | undefined>(resolve => {
     socket.once('connect', () => resolve(undefined))
     socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED' ? undefined : proxy))
@@ -63,27 +63,27 @@ export function proxyFor(url: URL, { http, https, none }: Proxies): string | und
   const host = url.hostname.replace(/^\[|\]$/g, '').replace(/\.$/, '')
   const port = portOf(url)
   const entries = (none ?? '').split(/[,\s]+/).filter(entry => entry !== '')
-  if (isThisHost(host) || entries.some(entry => covers(entry.toLowerCase(), host, port))) return undefined
+  if (isLoopback(host) || entries.some(entry => covers(entry.toLowerCase(), host, port))) return undefined
   return proxy.includes('://') ? proxy : `http://${proxy}`
 }
 
 function covers(entry: string, host: string, port: string): boolean {
   if (entry === '*') return true
   const [address = '', bits] = entry.split('/')
-  if (bits !== undefined) return isIP(address) !== 0 && /^\d+$/.test(bits) && isWithin(host, address, Number(bits))
+  if (bits !== undefined) return isIP(address) !== 0 && /^\d+$/.test(bits) && isInSubnet(host, address, Number(bits))
   const { name = entry, wanted = port } = /^(?<name>\[.*\]|[^:]*):(?<wanted>\d+)$/.exec(entry)?.groups ?? {}
   if (wanted !== port) return false
   const bare = name.replace(/^\[|\]$/g, '')
-  if (isIP(bare) !== 0) return isWithin(host, bare, isIP(bare) === 6 ? 128 : 32)
+  if (isIP(bare) !== 0) return isInSubnet(host, bare, isIP(bare) === 6 ? 128 : 32)
   const domain = bare.replace(/^\*?\./, '')
   return host.endsWith(`.${domain}`) || (domain === bare && host === domain)
 }
 
-function isThisHost(host: string): boolean {
-  return host === 'localhost' || isWithin(host, '127.0.0.0', 8) || isWithin(host, '::1', 128)
+function isLoopback(host: string): boolean {
+  return host === 'localhost' || isInSubnet(host, '127.0.0.0', 8) || isInSubnet(host, '::1', 128)
 }
 
-function isWithin(host: string, network: string, bits: number): boolean {
+function isInSubnet(host: string, network: string, bits: number): boolean {
   const family = isIP(host)
   if (family === 0 || family !== isIP(network) || bits > (family === 6 ? 128 : 32)) return false
   const list = new BlockList()

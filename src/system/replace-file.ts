@@ -113,13 +113,13 @@ export async function replaceFileFrom(
  * concurrently, so that the kernel commits its journal only once. A power failure before then may leave an empty file.
  * After an error there is no file.
  */
-export async function createFile(path: string, text: string, above: readonly string[]): Promise<void> {
+export async function createFile(path: string, text: string, newAncestors: readonly string[]): Promise<void> {
   const tempPath = path + UNFINISHED
   const fd = openSync(tempPath, 'w', OWNER_ONLY)
   try {
     writeFileSync(fd, text)
     renameSync(tempPath, path)
-    await Promise.all([flush(fd), ...[dirname(path), ...above].map(syncDirectory)])
+    await Promise.all([flush(fd), ...[dirname(path), ...newAncestors].map(syncDirectory)])
   } catch (error) {
     for (const file of [tempPath, path]) rmSync(file, { force: true })
     throw error

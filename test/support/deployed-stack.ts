@@ -4,7 +4,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { StackDeployRequest } from '../../src/api/engine/stack-json.ts'
 import { convertStack } from '../../src/compose/convert/convert-stack.ts'
 import type { StackModel } from '../../src/compose/model.ts'
-import { readStackFile, writeStackFile, type StackFileSources } from '../../src/daemon/stack-files/stack-files.ts'
+import { readStackFile, exportStackFile, type StackFileSources } from '../../src/daemon/stack-files/stack-files.ts'
 import { managerFeatures } from '../../src/features/manager.ts'
 import { stackChangeToJson, stackContentFromJson } from '../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../src/http/server/api-version.ts'
@@ -57,7 +57,7 @@ export async function deployed(model: StackModel, { isShoal = true, edit = (json
         .view()
         .list('service')
         .flatMap(({ spec }) => spec?.task?.container ?? []),
-    file: () => writeStackFile('app', sources),
+    file: () => exportStackFile('app', sources),
     deploy: async (text: string) => service.deploy(await requestOf(text), signal),
     changes: async (text: string) =>
       service

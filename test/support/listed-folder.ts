@@ -29,7 +29,7 @@ export function senderOf(
       onListed(encode('FilePacket', { stat: { path, mode: 0o644, size: file.text?.length ?? 0, ...file } }))
     return {
       listed: Promise.resolve(),
-      ask: (id, bytesMax) => {
+      requestContents: (id, bytesMax) => {
         const [path = '', { text = '' } = {}] = files[id] ?? []
         sent.push(path)
         const bytes = Buffer.from(text).subarray(0, bytesMax)

@@ -16,7 +16,7 @@ export interface KnownFile extends ListedFile {
 
 /** The files in a copy of a client's folder, in the client's order, with the SHA-256 of their contents. */
 export class FileList implements Disposable {
-  hasDoubts = false
+  hasFilesToRefetch = false
   readonly #file: RecordFile
   #marks: readonly { readonly path: string; readonly at: number }[] | undefined
 
@@ -45,7 +45,7 @@ export class FileList implements Disposable {
 
   /** @param needsRefetch the contents do not match the entry, so the next build requests them again */
   setContents(at: number, digest: Uint8Array, needsRefetch: boolean): void {
-    this.hasDoubts ||= needsRefetch
+    this.hasFilesToRefetch ||= needsRefetch
     this.#file.overwrite(at, needsRefetch ? Buffer.concat([digest, Buffer.of(1)]) : digest)
   }
 

@@ -80,13 +80,15 @@ export class FolderCopy {
     }
     if (isSharded && (await mayHideLinks(changes, this.#pace))) return undefined
     const shards =
-      isSharded && !changes.hasOtherPaths ? state.shards : await shardsOf(changes, folder.selection, this.#pace)
+      isSharded && !changes.hasAddedOrRemovedPaths
+        ? state.shards
+        : await shardsOf(changes, folder.selection, this.#pace)
     if (changes.isEmpty) return { ...state, shards, listing: digest }
     await this.#beforeChange()
     for (const path of changes.removals()) await this.#remove(join(this.root, path))
     await unpackContext(changesAsTar(changes, listing, this.#pace), this.root, this.#parts)
     changes.after.keepAs(this.#listPath)
-    return { bytes: changes.bytes, shards, listing: changes.after.hasDoubts ? '' : digest, checksums: [] }
+    return { bytes: changes.bytes, shards, listing: changes.after.hasFilesToRefetch ? '' : digest, checksums: [] }
   }
 
   /** Removes a file or a tree, without following symlinks. */

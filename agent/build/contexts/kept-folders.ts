@@ -55,9 +55,9 @@ export class KeptFolders implements ClientFolders {
     this.#bootId = await readBootId()
     await mkdir(this.#root, { recursive: true, mode: 0o700 })
     for (const id of await readdir(this.#root)) {
-      const facts = await readJson<CopyMetadata>(this.#metadataPath(id)).catch(() => undefined)
-      if (facts?.bootId !== this.#bootId || facts.format !== FORMAT) await this.#delete(id)
-      else this.#records.set(id, facts)
+      const metadata = await readJson<CopyMetadata>(this.#metadataPath(id)).catch(() => undefined)
+      if (metadata?.bootId !== this.#bootId || metadata.format !== FORMAT) await this.#delete(id)
+      else this.#records.set(id, metadata)
     }
   }
 
@@ -112,8 +112,8 @@ export class KeptFolders implements ClientFolders {
     const selection = sha256Hex(JSON.stringify(asked)).slice(0, ID_LENGTH)
     const use = { selection, paths: asked.paths.slice(0, METADATA_LIST_MAX), usedMs }
     const copies = [...this.#records]
-      .filter(([, facts]) => facts.folder === folder)
-      .map(([id, facts]) => ({ ...facts, id, isFree: !this.#inUse.has(id) }))
+      .filter(([, metadata]) => metadata.folder === folder)
+      .map(([id, metadata]) => ({ ...metadata, id, isFree: !this.#inUse.has(id) }))
     const canAdd = key !== '' && copies.length < COPIES_MAX
     const id =
       chooseCopy(copies, use, canAdd)?.id ?? sha256Hex(`${folder} ${usedMs} ${this.#made++}`).slice(0, ID_LENGTH)
@@ -121,25 +121,30 @@ export class KeptFolders implements ClientFolders {
     const known = this.#records.get(id)
     if (known === undefined) {
       const origin = { format: FORMAT, bootId: this.#bootId, folder, name, createdMs: usedMs }
-      const facts = { ...origin, ...EMPTY_COPY, ...use, former: [], uses: 1 }
-      if (canAdd) this.#records.set(id, facts)
-      return { id, facts, isNew: true, isKept: canAdd }
+      const metadata = { ...origin, ...EMPTY_COPY, ...use, former: [], uses: 1 }
+      if (canAdd) this.#records.set(id, metadata)
+      return { id, facts: metadata, isNew: true, isKept: canAdd }
     }
     // Shards are only right for the selection that they were made for.
-    const other = { shards: [], former: [...known.former, known.selection].slice(-METADATA_LIST_MAX) }
-    const facts = { ...known, ...(known.selection === selection ? {} : other), ...use, uses: known.uses + 1 }
-    return { id, facts, isNew: false, isKept: true }
+    const resetForNewSelection = { shards: [], former: [...known.former, known.selection].slice(-METADATA_LIST_MAX) }
+    const metadata = {
+      ...known,
+      ...(known.selection === selection ? {} : resetForNewSelection),
+      ...use,
+      uses: known.uses + 1,
+    }
+    return { id, facts: metadata, isNew: false, isKept: true }
   }
 
-  #openAsContext(id: string, copy: FolderCopy, facts: CopyMetadata, isKept: boolean): ContextFolder {
+  #openAsContext(id: string, copy: FolderCopy, metadata: CopyMetadata, isKept: boolean): ContextFolder {
     const list = copy.openList()
-    const checksums = new Map(facts.checksums)
+    const checksums = new Map(metadata.checksums)
     let released: Promise<void> | undefined
     const end = async (): Promise<void> => {
       list[Symbol.dispose]()
       if (!isKept) await this.#delete(id)
-      else if (checksums.size > facts.checksums.length)
-        await this.#write(id, { ...facts, checksums: [...checksums].slice(-METADATA_LIST_MAX) })
+      else if (checksums.size > metadata.checksums.length)
+        await this.#write(id, { ...metadata, checksums: [...checksums].slice(-METADATA_LIST_MAX) })
     }
     return {
       root: copy.root,
@@ -148,17 +153,17 @@ export class KeptFolders implements ClientFolders {
     }
   }
 
-  async #release(id: string, last: () => Promise<void> | undefined): Promise<void> {
+  async #release(id: string, cleanUp: () => Promise<void> | undefined): Promise<void> {
     try {
-      await last()
+      await cleanUp()
     } finally {
       this.#inUse.delete(id)
     }
   }
 
-  async #write(id: string, facts: CopyMetadata): Promise<void> {
-    this.#records.set(id, facts)
-    await writeDurably(this.#metadataPath(id), JSON.stringify(facts), { sync: false })
+  async #write(id: string, metadata: CopyMetadata): Promise<void> {
+    this.#records.set(id, metadata)
+    await writeDurably(this.#metadataPath(id), JSON.stringify(metadata), { sync: false })
   }
 
   async #delete(id: string): Promise<void> {

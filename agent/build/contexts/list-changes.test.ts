@@ -73,7 +73,7 @@ test('each change needs its file alone, and the time of its directory', async t 
   assert.equal((await update(files)).changes.isEmpty, true)
 
   const edited = await update({ ...files, 'd/c': { text: 'cc' } })
-  assert.deepEqual([edited.written, edited.changes.hasOtherPaths], [['d/', 'd/c=cc'], false])
+  assert.deepEqual([edited.written, edited.changes.hasAddedOrRemovedPaths], [['d/', 'd/c=cc'], false])
   assert.deepEqual(indexOf(edited, 'd'), ['d ', `d/b ${sha256Hex('b')}`, `d/c ${sha256Hex('cc')}`])
 
   const fewer = await update({ d: DIRECTORY, 'd/b': { text: 'b' } })
@@ -120,7 +120,7 @@ test('a file that arrives in another size counts as it arrives, and is asked for
   const update = updater(t)
   const unreadable = { grown: { size: 1, text: 'more' }, large: { size: 1 << 23 }, small: { size: 6 } }
   const first = await update(unreadable)
-  assert.deepEqual([first.written, first.changes.after.hasDoubts], [['grown=more', 'large', 'small'], true])
+  assert.deepEqual([first.written, first.changes.after.hasFilesToRefetch], [['grown=more', 'large', 'small'], true])
   assert.deepEqual((await update({ small: { text: 'secret' } })).written, ['small=secret'])
   await assert.rejects(update({ cut: { size: 1 << 23, text: 'x' } }), /cut changed while it was sent/)
 })

@@ -47,7 +47,7 @@ export class ListChanges implements Disposable {
   /** Sum of the sizes of the files. */
   bytes = 0
   entries = 0
-  hasOtherPaths = false
+  hasAddedOrRemovedPaths = false
   hasHardLinks = false
 
   readonly #writes: RecordFile
@@ -55,7 +55,7 @@ export class ListChanges implements Disposable {
   readonly #head = Buffer.alloc(HEAD.bytes)
   readonly #ancestors: Ancestor[] = []
   readonly #before: Iterator<KnownFile, undefined>
-  #known: KnownFile | undefined
+  #nextOldFile: KnownFile | undefined
   #lastPath = ''
   /** The last removed path. Entries below it are skipped: they are gone, and their paths may now lead elsewhere. */
   #lastRemoved: string | undefined
@@ -64,7 +64,7 @@ export class ListChanges implements Disposable {
   /** @param directory where the temporary record files go */
   constructor(before: FileList, directory: string) {
     this.#before = before.files()
-    this.#known = this.#before.next().value
+    this.#nextOldFile = this.#before.next().value
     this.after = new FileList(new RecordFile(join(directory, 'next-entries')))
     this.#writes = new RecordFile(join(directory, 'writes'))
     this.#removals = new RecordFile(join(directory, 'removals'))
@@ -82,17 +82,17 @@ export class ListChanges implements Disposable {
   async compare(files: Iterable<OfferedFile>, pace: Pace): Promise<void> {
     for (const file of files) {
       if (typeOfMode(file.stat.mode) === undefined) continue
-      while (this.#known !== undefined && comparePaths(this.#known.stat.path, file.stat.path) < 0) {
-        this.#remove(this.#known)
-        this.#known = this.#before.next().value
+      while (this.#nextOldFile !== undefined && comparePaths(this.#nextOldFile.stat.path, file.stat.path) < 0) {
+        this.#remove(this.#nextOldFile)
+        this.#nextOldFile = this.#before.next().value
         if (pace.isTurnOver()) await pace.nextTurn()
       }
-      this.#enter(file)
+      this.#validateAndCount(file)
       this.#diffFile(file)
       if (pace.isTurnOver()) await pace.nextTurn()
     }
-    for (; this.#known !== undefined; this.#known = this.#before.next().value) {
-      this.#remove(this.#known)
+    for (; this.#nextOldFile !== undefined; this.#nextOldFile = this.#before.next().value) {
+      this.#remove(this.#nextOldFile)
       if (pace.isTurnOver()) await pace.nextTurn()
     }
   }
@@ -119,13 +119,13 @@ export class ListChanges implements Disposable {
   }
 
   /** Validates a file's path and its order in the listing, and counts it. */
-  #enter({ stat }: OfferedFile): void {
+  #validateAndCount({ stat }: OfferedFile): void {
     const { path } = stat
     if (comparePaths(this.#lastPath, path) >= 0) throw badList(`"${path}" is out of order`)
     this.#lastPath = path
     while (!isBelow(path, this.#ancestors.at(-1)?.file.stat.path ?? '')) this.#ancestors.pop()
-    const above = this.#ancestors.at(-1)?.file.stat.path
-    const name = above === undefined ? path : path.slice(above.length + 1)
+    const parentPath = this.#ancestors.at(-1)?.file.stat.path
+    const name = parentPath === undefined ? path : path.slice(parentPath.length + 1)
     if (/^\.{0,2}$|[/\0]/.test(name)) throw badList(`"${path}" is in no listed directory`)
     if (stat.size < 0) throw badList(`"${path}" has a negative size`)
     this.entries++
@@ -135,15 +135,15 @@ export class ListChanges implements Disposable {
 
   #diffFile(file: OfferedFile): void {
     const { stat } = file
-    let known = this.#known?.stat.path === stat.path ? this.#known : undefined
-    if (known !== undefined) this.#known = this.#before.next().value
+    let known = this.#nextOldFile?.stat.path === stat.path ? this.#nextOldFile : undefined
+    if (known !== undefined) this.#nextOldFile = this.#before.next().value
     if (known !== undefined && this.#isRemoved(known)) known = undefined
     // A hard link would stay with the old contents of a file that is written again.
     const isStale = isHardLink(stat) && this.#hasNewContents
     const isKept = known !== undefined && isSameFile(known, file) && !needsRefetch(known) && !isStale
     if (known !== undefined && isKept) this.after.keep(known)
     else {
-      if (known === undefined) this.hasOtherPaths = true
+      if (known === undefined) this.hasAddedOrRemovedPaths = true
       else if (isInTheWay(known, file)) this.#remove(known)
       this.#hasNewContents ||= hasContents(stat)
       this.#restoreParentMtime(stat.path)
@@ -159,7 +159,7 @@ export class ListChanges implements Disposable {
   #remove(known: KnownFile): void {
     if (this.#isRemoved(known)) return
     this.#lastRemoved = known.stat.path
-    this.hasOtherPaths = true
+    this.hasAddedOrRemovedPaths = true
     this.#removals.append(Buffer.from(known.stat.path))
     this.#restoreParentMtime(known.stat.path)
   }

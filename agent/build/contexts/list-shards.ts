@@ -32,12 +32,12 @@ export async function shardsOf(
   pace: Pace,
 ): Promise<Shards> {
   if (entries < ENTRIES_MIN || hasHardLinks || !canShard(selection)) return []
-  const isWhole = (path: string): boolean =>
+  const isFullySelected = (path: string): boolean =>
     selection.paths.length === 0 || selection.paths.some(asked => path === asked || isBelow(path, asked))
   const directories = await largestDirectories(
     after,
     pace,
-    ({ path, size }) => size <= entries / SHARDS && isWhole(path),
+    ({ path, size }) => size <= entries / SHARDS && isFullySelected(path),
   )
   if (directories.reduce((sum, { size }) => sum + size, 0) < entries / 2) return []
   const shards = Array.from({ length: SHARDS }, () => ({ paths: [] as string[], size: 0 }))
@@ -54,8 +54,8 @@ export async function shardsOf(
  * the others. A negated exclude with a wildcard makes the client walk excluded directories, including the shards.
  */
 function canShard({ includes, excludes, paths }: FileSelection): boolean {
-  const isWide = (pattern: string): boolean => /^\s*!.*[*?[\]^\\]/s.test(pattern.replace(/\/\*{1,2}$/, ''))
-  return includes.length === 0 && !paths.some(path => /^\s*!/.test(path)) && !excludes.some(isWide)
+  const isWildcardNegation = (pattern: string): boolean => /^\s*!.*[*?[\]^\\]/s.test(pattern.replace(/\/\*{1,2}$/, ''))
+  return includes.length === 0 && !paths.some(path => /^\s*!/.test(path)) && !excludes.some(isWildcardNegation)
 }
 
 /** The largest directories that satisfy `fits` and are not inside another one that does. */
@@ -64,12 +64,13 @@ async function largestDirectories(
   pace: Pace,
   fits: (directory: Directory) => boolean,
 ): Promise<readonly Directory[]> {
-  const largest = (some: Directory[]): Directory[] => some.sort((a, b) => b.size - a.size).slice(0, DIRECTORIES_MAX)
-  const above: Directory[] = []
+  const largest = (candidates: Directory[]): Directory[] =>
+    candidates.sort((a, b) => b.size - a.size).slice(0, DIRECTORIES_MAX)
+  const ancestors: Directory[] = []
   let here: Directory = { path: '', size: 0, inside: [] }
   const leave = (): void => {
     const left = here
-    here = above.pop() ?? here
+    here = ancestors.pop() ?? here
     here.size += left.size
     if (left.size > 0 && LITERAL.test(left.path) && fits(left)) here.inside.push({ ...left, inside: [] })
     else here.inside.push(...left.inside)
@@ -79,12 +80,12 @@ async function largestDirectories(
     while (!isBelow(stat.path, here.path)) leave()
     here.size++
     if (isDirectory(stat)) {
-      above.push(here)
+      ancestors.push(here)
       here = { path: stat.path, size: 0, inside: [] }
     }
     if (pace.isTurnOver()) await pace.nextTurn()
   }
-  while (above.length > 0) leave()
+  while (ancestors.length > 0) leave()
   return largest(here.inside)
 }
 

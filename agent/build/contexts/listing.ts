@@ -73,7 +73,7 @@ export class Listing implements Disposable {
   ask({ part, id }: Pick<OfferedFile, 'part' | 'id'>, bytesMax: number): FileContents {
     const transfer = this.#parts[part]?.transfer
     if (transfer === undefined) throw new RangeError(`a listing has no part ${part}`)
-    return transfer.ask(id, bytesMax)
+    return transfer.requestContents(id, bytesMax)
   }
 
   /** All parts as one list. Each part repeats the directories above its files. */

@@ -21,9 +21,9 @@ export function ownerOf(text: string, root: string, { copiesAsRoot }: Pick<Diale
   const id = fixedId(user)
   const account = id === undefined ? rowOf(user, read('passwd')) : undefined
   const uid = id ?? numberIn(account?.[2] ?? '') ?? 0
-  const ownGid = id ?? numberIn(account?.[3] ?? '') ?? 0
-  if (group === undefined) return { uid, gid: ownGid }
-  return { uid, gid: fixedId(group) ?? numberIn(rowOf(group, read('group'))?.[2] ?? '') ?? ownGid }
+  const defaultGid = id ?? numberIn(account?.[3] ?? '') ?? 0
+  if (group === undefined) return { uid, gid: defaultGid }
+  return { uid, gid: fixedId(group) ?? numberIn(rowOf(group, read('group'))?.[2] ?? '') ?? defaultGid }
 }
 
 /** Whether a --chown value has names that must be looked up in the image's /etc/passwd or /etc/group. */

@@ -28,26 +28,26 @@ export async function downloadSource(
   const wanted = checksum?.replace(/^sha256:/, '')
   const fetch = async (): Promise<DownloadedFile> => {
     const authorization = (): Promise<string | undefined> => authorizationFor(url, request.readSecret)
-    const file = await downloads.get({ url, digest: wanted, authorization, isKept: !downloadsAnew, web, signal })
+    const file = await downloads.get({ url, digest: wanted, authorization, usesCache: !downloadsAnew, web, signal })
     hold(file)
     if (wanted === undefined || wanted === file.digest) return file
     const shown = withoutPassword(url)
     throw sourceFailed(copy, `digest mismatch for ${shown}: sha256:${file.digest} (expected: sha256:${wanted})`)
   }
-  const early = wanted === undefined || downloadsAnew ? await fetch() : undefined
+  const eagerDownload = wanted === undefined || downloadsAnew ? await fetch() : undefined
   const path = percentDecoded(/^[^/]*\/\/[^/?#]*([^?#]*)/.exec(written)?.[1] ?? '')
   const usesServerName = downloadsAnew && (path === '' || path.endsWith('/'))
-  const name = safeName(usesServerName ? (early?.suggestedName ?? '') : path)
+  const name = safeName(usesServerName ? (eagerDownload?.suggestedName ?? '') : path)
   const unpacks = copy.unpack === true
   if (usesServerName && name === UNNAMED && copy.destination.endsWith('/') && !unpacks)
     throw sourceFailed(copy, `cannot determine filename for source ${withoutPassword(written)}`)
   return {
-    checksum: sha256Hex(JSON.stringify(['download', name, early?.digest ?? wanted])),
+    checksum: sha256Hex(JSON.stringify(['download', name, eagerDownload?.digest ?? wanted])),
     count: 1,
     isDirectory: false,
     fitsTar: true,
     async *items() {
-      yield { path: (early ?? (await fetch())).path, name, isDirectory: false, unpacks, filter: TAKES_ALL }
+      yield { path: (eagerDownload ?? (await fetch())).path, name, isDirectory: false, unpacks, filter: TAKES_ALL }
     },
   }
 }

@@ -18,7 +18,7 @@ export async function* findItems(source: string, root: string, copy: Copy): Asyn
   const { path, include } = splitSource(source, copy)
   const filter = copyFilter(copy.exclude, include)
   if (include !== undefined && !isPattern(path) && !isPattern(include)) {
-    const isThere = filter.takes(include) && hasWithoutLinks(root, path, include)
+    const isThere = filter.takes(include) && existsWithoutSymlinks(root, path, include)
     if (!isThere) throw notFound(posix.join(path, include), source, copy)
   }
   const unpacks = copy.unpack ?? copy.kind === 'add'
@@ -33,16 +33,16 @@ export async function* findItems(source: string, root: string, copy: Copy): Asyn
 
 /** With --parents the source is the root, or the directory before "/./", and the rest selects from it. */
 function splitSource(source: string, copy: Copy): { readonly path: string; readonly include: string | undefined } {
-  const isAbove = /^\.\.(\/|$)/.test(posix.normalize(source.replace(/^\/+/, '')))
-  if (isAbove && copy.from === undefined && copy.dialect.checksCopySources)
+  const escapesContext = /^\.\.(\/|$)/.test(posix.normalize(source.replace(/^\/+/, '')))
+  if (escapesContext && copy.from === undefined && copy.dialect.checksCopySources)
     throw sourceFailed(copy, `forbidden path outside the build context: ${source} ()`)
   if (!copy.parents) return { path: posix.resolve('/', source), include: undefined }
-  const [, above = '', rest = source] = /^(.*?)\/\.\/(.*)$/s.exec(source) ?? []
-  return { path: posix.resolve('/', above), include: posix.resolve('/', rest).slice(1) || undefined }
+  const [, baseDirectory = '', rest = source] = /^(.*?)\/\.\/(.*)$/s.exec(source) ?? []
+  return { path: posix.resolve('/', baseDirectory), include: posix.resolve('/', rest).slice(1) || undefined }
 }
 
 /** Whether the path exists without crossing a symlink: --parents copies symlinks instead of following them. */
-function hasWithoutLinks(root: string, folder: string, path: string): boolean {
+function existsWithoutSymlinks(root: string, folder: string, path: string): boolean {
   let at = resolveInOwnRoot(root, folder)
   for (const name of path.split('/')) {
     if (statOf(at)?.isDirectory() !== true) return false
@@ -67,16 +67,16 @@ async function* matchesOf(path: string, root: string, copy: Copy): AsyncIterable
   } else if (statOf(folder) === undefined)
     throw sourceFailed(copy, `lstat ${folder.slice(root.length)}: no such file or directory`)
   const slicer = new TimeSlicer(undefined)
-  async function* below(directory: string, written: string, depth: number): AsyncIterable<string> {
+  async function* matchesBelow(directory: string, written: string, depth: number): AsyncIterable<string> {
     if (statOf(directory)?.isDirectory() !== true) return
     for (const name of await namesIn(directory)) {
       if (patterns[depth]?.test(name) !== true) continue
       if (slicer.isOver()) await slicer.next()
       if (depth === patterns.length - 1) yield `${written}/${name}`
-      else yield* below(join(directory, name), `${written}/${name}`, depth + 1)
+      else yield* matchesBelow(join(directory, name), `${written}/${name}`, depth + 1)
     }
   }
-  yield* below(folder, prefix, 0)
+  yield* matchesBelow(folder, prefix, 0)
 }
 
 function notFound(path: string, written: string, copy: Copy): ShoalError {

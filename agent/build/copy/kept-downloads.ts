@@ -19,7 +19,7 @@ export interface DownloadRequest {
   /** The expected digest. A cached file that matches it is used without contacting the server. */
   readonly digest: string | undefined
   readonly authorization: () => Promise<string | undefined>
-  readonly isKept: boolean
+  readonly usesCache: boolean
   readonly web: Web
   readonly signal: AbortSignal
 }
@@ -43,7 +43,7 @@ export class KeptDownloads {
   /** Returns a cached or newly downloaded file. The caller must verify its digest. @throws `download-failed` */
   async get(request: DownloadRequest): Promise<DownloadedFile> {
     const key = keyInStack(this.#stack, keyOf('download', request.url))
-    const kept = request.isKept ? await this.#open(this.#records.find(key)?.layer) : undefined
+    const kept = request.usesCache ? await this.#open(this.#records.find(key)?.layer) : undefined
     if (kept !== undefined && kept.digest === request.digest) return kept
     let fresh: DownloadedFile | undefined
     try {
@@ -53,7 +53,7 @@ export class KeptDownloads {
       throw error
     }
     if (fresh !== undefined) await kept?.[Symbol.asyncDispose]()
-    return fresh ?? kept ?? this.get({ ...request, isKept: false })
+    return fresh ?? kept ?? this.get({ ...request, usesCache: false })
   }
 
   /** Downloads the file. Undefined if the server reports that `cachedEtag` is still current. */
@@ -67,7 +67,7 @@ export class KeptDownloads {
     const discard = (): Promise<void> => this.#layers.discard(work)
     const contents = join(work, 'contents')
     const path = join(contents, FILE)
-    let isInUse = false
+    let returnsTemporaryFile = false
     try {
       await mkdir(contents, { mode: 0o755 })
       const got = await download(url, path, {
@@ -79,14 +79,14 @@ export class KeptDownloads {
       if (got.isUnchanged) return undefined
       const metadata = { digest: got.digest, etag: got.etag, suggestedName: got.suggestedName }
       const canValidate = request.digest === undefined ? got.etag !== undefined : got.digest === request.digest
-      isInUse = !request.isKept || !canValidate
-      if (isInUse) return { ...metadata, path, [Symbol.asyncDispose]: discard }
+      returnsTemporaryFile = !request.usesCache || !canValidate
+      if (returnsTemporaryFile) return { ...metadata, path, [Symbol.asyncDispose]: discard }
       await writeFile(join(contents, METADATA_FILE), JSON.stringify(metadata))
       const { diffId } = await takeLayer(contents, this.#layers)
       await this.#records.add({ key, layer: diffId, description: `http url ${withoutPassword(url)}` }, true)
-      return (await this.#open(diffId)) ?? (await this.get({ ...request, isKept: false }))
+      return (await this.#open(diffId)) ?? (await this.get({ ...request, usesCache: false }))
     } finally {
-      if (!isInUse) await discard()
+      if (!returnsTemporaryFile) await discard()
     }
   }
 

@@ -4,7 +4,7 @@ import { sha256Hex } from '../../../src/system/sha256.ts'
 import { pathOf } from '../../engine/files/file-name.ts'
 import { contentChecksum } from './tree-checksum.ts'
 
-const KNOWN_MAX = 10_000
+const CACHED_CHECKSUMS_MAX = 10_000
 
 export type ContentChecksum = (path: string, sizeBytes: number) => Promise<string>
 
@@ -29,7 +29,7 @@ export class LayerChecksums {
   async remember(directories: readonly string[], what: string, compute: () => Promise<string>): Promise<string> {
     const key = sha256Hex(JSON.stringify([directories, what]))
     const known = this.#known.get(key) ?? (await compute())
-    if (this.#known.size >= KNOWN_MAX) this.#known.clear()
+    if (this.#known.size >= CACHED_CHECKSUMS_MAX) this.#known.clear()
     this.#known.set(key, known)
     return known
   }

@@ -24,12 +24,12 @@ export async function makeDirectories(path: string, options: NewDirectories): Pr
   const found = statOf(path)
   if (found?.isDirectory() === true) return []
   if (found !== undefined) throw new ShoalError('invalid-argument', 'not-a-directory', `mkdir ${path}: not a directory`)
-  const above = await makeDirectories(dirname(path), options)
+  const createdParents = await makeDirectories(dirname(path), options)
   const permissions = (options.permissions ?? 0o755) & 0o777
   await mkdir(pathOf(path), { mode: permissions })
   const mode = lstatSync(pathOf(path)).mode & ~constants.S_IFMT
   // mkdir(2) applies the umask.
   if ((mode & 0o777) !== permissions) await chmod(pathOf(path), permissions | (mode & SET_GID))
   if (options.owner !== undefined) await lchown(pathOf(path), options.owner.uid, options.owner.gid)
-  return [...above, path]
+  return [...createdParents, path]
 }

@@ -17,9 +17,9 @@ export async function repositorySource(address: GitAddress, copy: Copy, session:
   const keepsGitDir = directory === '' && (copy.keepGitDir ?? address.keepGitDir ?? false)
   const fetch = (): Promise<Checkout> => fetchRepository(address, keepsGitDir, copy, session)
   const pinned = isCommit(ref) ? ref : isCommit(checksum) && !keepsGitDir ? checksum : undefined
-  const early = pinned === undefined ? await fetch() : undefined
+  const eagerCheckout = pinned === undefined ? await fetch() : undefined
   const byCommit = [
-    early?.commit ?? pinned,
+    eagerCheckout?.commit ?? pinned,
     checksum,
     directory,
     submodules,
@@ -27,14 +27,14 @@ export async function repositorySource(address: GitAddress, copy: Copy, session:
     keepsGitDir && [remote, ref],
   ]
   // The contents of .git differ from one checkout to the next.
-  const facts = early === undefined || keepsGitDir ? byCommit : await checksumOf(early.item, session)
+  const facts = eagerCheckout === undefined || keepsGitDir ? byCommit : await checksumOf(eagerCheckout.item, session)
   return {
     checksum: sha256Hex(JSON.stringify(['git', facts])),
     count: 1,
     isDirectory: true,
     fitsTar: true,
     async *items() {
-      yield (early ?? (await fetch())).item
+      yield (eagerCheckout ?? (await fetch())).item
     },
   }
 }

@@ -39,7 +39,9 @@ export function annotationsAt(
 ): { readonly annotations?: Readonly<Record<string, string>> } {
   const here = all.filter(each => each.level === level)
   const general = here.filter(each => each.platform === undefined)
-  const own = here.filter(each => each.platform !== undefined && (platform === undefined || isFor(each, platform)))
+  const own = here.filter(
+    each => each.platform !== undefined && (platform === undefined || isForPlatform(each, platform)),
+  )
   const entries = [...new Map([...general, ...own].map(({ key, value }) => [key, value]))]
   return entries.length === 0 ? {} : { annotations: Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1))) }
 }
@@ -48,13 +50,13 @@ export function annotationsAt(
 export function checkAnnotations(all: readonly Annotation[], platforms: readonly Platform[], hasIndex: boolean): void {
   const bad = (message: string): ShoalError => new ShoalError('invalid-argument', 'bad-parameter', message)
   for (const each of all) {
-    if (each.platform !== undefined && !platforms.some(platform => isFor(each, platform)))
+    if (each.platform !== undefined && !platforms.some(platform => isForPlatform(each, platform)))
       throw bad(`invalid annotation: no platform ${each.platform} found in source`)
     if (!hasIndex && each.level.startsWith('index'))
       throw bad('index annotations not supported for single platform export')
   }
 }
 
-function isFor(annotation: Annotation, platform: Platform): boolean {
+function isForPlatform(annotation: Annotation, platform: Platform): boolean {
   return annotation.platform === platformText(parsePlatform(platformText(platform), platform))
 }

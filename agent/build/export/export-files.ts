@@ -48,7 +48,7 @@ export async function exportFiles(
     const paths = [...roots.values()].map(({ root }) => root)
     const files = isSplit ? inFolders(roots, options) : filesOf(paths, '', options)
     if (output.kind === 'tar') await sendBytes(deps.client, id, tarOf(files), signal)
-    else await sendFiles(deps.client, id, toSend(files), signal, output.deletes ? WHOLE_TRANSFER : {})
+    else await sendFiles(deps.client, id, toSend(files), signal, output.deletesOtherFiles ? WHOLE_TRANSFER : {})
     return {}
   } finally {
     for (const root of roots.values()) await root[Symbol.asyncDispose]()

@@ -10,7 +10,7 @@ import { packageUrl, PREDICATE_TYPE, type Provenance } from './provenance.ts'
 
 const STATEMENT = 'application/vnd.in-toto+json'
 const ARTIFACT = 'application/vnd.docker.attestation.manifest.v1+json'
-const UNKNOWN = { architecture: 'unknown', os: 'unknown' }
+const UNKNOWN_PLATFORM = { architecture: 'unknown', os: 'unknown' }
 
 /** Everything that a registry or archive stores for a build's result, except the layers. */
 export interface ImageLayout {
@@ -115,7 +115,7 @@ function attest(
   const rootfs = { type: 'layers', diff_ids: [statement.descriptor.digest] }
   const config = hasArtifacts
     ? jsonDocument({}, 'application/vnd.oci.empty.v1+json')
-    : jsonDocument({ ...UNKNOWN, config: {}, rootfs }, MEDIA.ociConfig)
+    : jsonDocument({ ...UNKNOWN_PLATFORM, config: {}, rootfs }, MEDIA.ociConfig)
   const manifest = jsonDocument(
     {
       schemaVersion: 2,
@@ -127,6 +127,6 @@ function attest(
     MEDIA.ociManifest,
   )
   const annotations = { 'vnd.docker.reference.digest': digest, 'vnd.docker.reference.type': 'attestation-manifest' }
-  const descriptor = { ...manifest.descriptor, annotations, platform: UNKNOWN }
+  const descriptor = { ...manifest.descriptor, annotations, platform: UNKNOWN_PLATFORM }
   return { blobs: [statement, config], manifest: { ...manifest, descriptor } }
 }

@@ -60,7 +60,7 @@ export interface FilesOutput extends OutputBase {
   /** Each platform gets a folder of its own. Undefined: if there are several. */
   readonly isSplit: boolean | undefined
   /** The client removes other files from its folder. */
-  readonly deletes: boolean
+  readonly deletesOtherFiles: boolean
   /** A prefix for the file names of attestations. */
   readonly attestationPrefix: string
 }
@@ -151,7 +151,7 @@ function readFiles(type: 'local' | 'tar', attrs: BuildExporter['attrs'], common:
     ...common,
     kind: type === 'tar' ? 'tar' : 'folder',
     isSplit: switchOf(attrs['platform-split']),
-    deletes: attrs['mode'] === 'delete',
+    deletesOtherFiles: attrs['mode'] === 'delete',
     attestationPrefix,
   }
 }

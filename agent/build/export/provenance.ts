@@ -6,9 +6,9 @@ import { checkOptions, notSupported, switchOf, type OptionTable } from '../build
 export const PREDICATE_TYPE = 'https://slsa.dev/provenance/v1'
 const BUILD_TYPE = 'https://github.com/moby/buildkit/blob/master/docs/attestations/slsa-definitions.md'
 /** Left out of the minimal form, since they may be confidential. */
-const DETAILS = /^(build-arg|label):/
+const DETAIL_OPTIONS = /^(build-arg|label):/
 /** Options that say nothing about the result, and may have tokens of caches. */
-const UNRELATED = /^(attest:|frontend\.caps$|cache-imports$)/
+const OMITTED_OPTIONS = /^(attest:|frontend\.caps$|cache-imports$)/
 const ATTESTATION = /^(?:attest:|build-arg:BUILDKIT_ATTEST_)(.*)/
 
 const PARAMETERS: OptionTable = {
@@ -95,7 +95,9 @@ export function provenanceOf(facts: BuildFacts, request: ProvenanceRequest): Pro
 /** The SLSA provenance v1 predicate, with the parameters that BuildKit's build type defines. */
 function predicateOf(facts: BuildFacts, { isDetailed, builderId, isReproducible }: ProvenanceRequest): unknown {
   const { options, ref, materials, startedMs, endedMs, builderPlatform } = facts
-  const args = Object.entries(options).filter(([name]) => !UNRELATED.test(name) && (isDetailed || !DETAILS.test(name)))
+  const args = Object.entries(options).filter(
+    ([name]) => !OMITTED_OPTIONS.test(name) && (isDetailed || !DETAIL_OPTIONS.test(name)),
+  )
   const { context = '', filename = 'Dockerfile' } = options
   const locals = context === '' ? [{ name: 'context' }, { name: 'dockerfile' }] : []
   return {

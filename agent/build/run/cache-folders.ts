@@ -67,9 +67,9 @@ export class CacheFolders {
   async open(): Promise<void> {
     await mkdir(this.#root, { recursive: true, mode: 0o711 })
     for (const id of await readdir(this.#root)) {
-      const facts = await readJson<CacheMetadata>(this.#metadataPath(id)).catch(() => undefined)
-      if (facts === undefined) await removeTree(join(this.#root, id))
-      else this.#keep(id, facts, facts.key === undefined ? await ownerOf(this.#dataPath(id)) : undefined)
+      const metadata = await readJson<CacheMetadata>(this.#metadataPath(id)).catch(() => undefined)
+      if (metadata === undefined) await removeTree(join(this.#root, id))
+      else this.#keep(id, metadata, metadata.key === undefined ? await ownerOf(this.#dataPath(id)) : undefined)
     }
   }
 
@@ -149,8 +149,16 @@ export class CacheFolders {
     await removeTree(join(this.#root, id))
   }
 
-  #keep(id: string, facts: CacheMetadata, owner?: FileOwner): CacheFolder {
-    const folder = { id, facts, owner, users: 0, isExclusive: false, isDiscarded: false, writing: new Mutex() }
+  #keep(id: string, metadata: CacheMetadata, owner?: FileOwner): CacheFolder {
+    const folder = {
+      id,
+      facts: metadata,
+      owner,
+      users: 0,
+      isExclusive: false,
+      isDiscarded: false,
+      writing: new Mutex(),
+    }
     this.#folders.set(id, folder)
     return folder
   }

@@ -140,7 +140,7 @@ async function removeMountPoints(upper: string, layers: readonly string[], targe
   })
   for (const path of [...new Set([...MOUNT_POINTS, ...withAncestors])].sort().reverse()) {
     const hostPath = join(upper, path)
-    if (await isThroughLink(upper, path)) continue
+    if (await hasNonDirectoryParent(upper, path)) continue
     const stat = await lstat(hostPath).catch(() => undefined)
     if (
       stat === undefined ||
@@ -159,7 +159,7 @@ async function removeMountPoints(upper: string, layers: readonly string[], targe
   }
 }
 
-async function isThroughLink(upper: string, path: string): Promise<boolean> {
+async function hasNonDirectoryParent(upper: string, path: string): Promise<boolean> {
   const parts = path.slice(1).split('/').slice(0, -1)
   for (const [at] of parts.entries()) {
     const stat = await lstat(join(upper, ...parts.slice(0, at + 1))).catch(() => undefined)

@@ -74,11 +74,11 @@ async function addStageImage(
 }
 
 /** `--platform` sets the image's platform even if the final stage has another, as happens in cross-compilation. */
-function platformOf(own: Platform, wanted: string): Platform {
-  if (wanted === '') return own
-  const { architecture, variant } = parsePlatform(wanted, { os: 'linux', architecture: own.architecture })
+function platformOf(stagePlatform: Platform, wanted: string): Platform {
+  if (wanted === '') return stagePlatform
+  const { architecture, variant } = parsePlatform(wanted, { os: 'linux', architecture: stagePlatform.architecture })
   if (variant !== undefined) return { architecture, variant }
-  return architecture === own.architecture ? own : { architecture }
+  return architecture === stagePlatform.architecture ? stagePlatform : { architecture }
 }
 
 function withLabels(

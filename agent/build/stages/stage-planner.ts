@@ -66,18 +66,18 @@ export class StagePlanner {
     await Promise.resolve()
     const base = await atLine(stage.from.line, () => this.#baseOf(stage))
     const label = this.#stages.length === 1 ? '' : `${stage.name ?? `stage-${stage.index}`} `
-    return this.#onTopOf(base, stage, stage.instructions, label)
+    return this.#planInstructions(base, stage, stage.instructions, label)
   }
 
-  async #onTopOf(
+  async #planInstructions(
     base: StagePlan,
-    within: DockerfileStage,
+    currentStage: DockerfileStage,
     instructions: readonly Instruction[],
     label: string,
   ): Promise<StagePlan> {
     const { request } = this.#deps
     const { escape } = this.#dockerfile
-    const { from } = within
+    const { from } = currentStage
     const begun = await atLine(from.line, () => beginStage(base.stage, this.#deps.args.budget))
     const args = this.#deps.args.forStage(base.args)
     const { architecture = this.#deps.architecture } = base.platform
@@ -92,10 +92,10 @@ export class StagePlanner {
         stage = effect.stage
         if (effect.kind === 'files') {
           const { operation } = effect
-          steps.push({ instruction, operation, sources: await this.#sourcesOf(operation, within) })
+          steps.push({ instruction, operation, sources: await this.#sourcesOf(operation, currentStage) })
         } else if (effect.history !== undefined) steps.push({ history: effect.history })
       })
-    const noCache = request.noCache || isListed(within, request.noCacheStages)
+    const noCache = request.noCache || isListed(currentStage, request.noCacheStages)
     const isBaseRebuilt = 'steps' in base.files && isRebuilt(base.files)
     const files = { base, title: from.original, label, noCache, isBaseRebuilt, steps }
     return { stage, platform: base.platform, args, files }
@@ -114,7 +114,12 @@ export class StagePlanner {
     if (named?.kind === 'image') return images.get(named.reference, platform)
     if (named?.kind === 'built') return images.get(named.imageId, platform)
     if (named !== undefined) {
-      const { files } = await this.#onTopOf(SCRATCH, stage, [copyOfFolder(name, from.line)], `context ${name} `)
+      const { files } = await this.#planInstructions(
+        SCRATCH,
+        stage,
+        [copyOfFolder(name, from.line)],
+        `context ${name} `,
+      )
       return { ...this.#scratch(platform), files }
     }
     if (earlier !== undefined) return this.#stage(earlier)
@@ -128,17 +133,17 @@ export class StagePlanner {
     return { ...SCRATCH, platform: { architecture, ...(variant === undefined ? {} : { variant }) } }
   }
 
-  async #sourcesOf({ inputs }: Operation, within: DockerfileStage): Promise<FileStep['sources']> {
+  async #sourcesOf({ inputs }: Operation, currentStage: DockerfileStage): Promise<FileStep['sources']> {
     const sources = new Map<string | undefined, StagePlan | FolderSource>()
     for (const { from, paths } of inputs) {
-      const source = await this.#sourceOf(from, within)
+      const source = await this.#sourceOf(from, currentStage)
       if ('open' in source) this.#deps.folders.want(source, paths)
       sources.set(from, source)
     }
     return sources
   }
 
-  async #sourceOf(from: string | undefined, within: DockerfileStage): Promise<StagePlan | FolderSource> {
+  async #sourceOf(from: string | undefined, currentStage: DockerfileStage): Promise<StagePlan | FolderSource> {
     const { request, context, images } = this.#deps
     if (from === undefined || from === '') return context
     const named = findNamedContext(request.contexts, from, request.platform)
@@ -149,7 +154,7 @@ export class StagePlanner {
     const stage = isNumber ? this.#stages[Number(from)] : stageNamed(this.#stages, from)
     if (stage === undefined && isNumber) throw badDockerfile(`invalid stage index ${from}`)
     if (stage === undefined) return from === 'scratch' ? SCRATCH : images.get(from, request.platform)
-    if (stage.index >= within.index)
+    if (stage.index >= currentStage.index)
       throw badDockerfile(
         `cannot copy from stage ${JSON.stringify(from)}, it needs to be defined before the current stage`,
       )

@@ -99,7 +99,7 @@ class Linter {
   }
 
   /** Makes this the current instruction, and returns a reporter that honours its `# check=` comment. */
-  #at(node: DockerfileNode): Report {
+  #enterInstruction(node: DockerfileNode): Report {
     this.#node = node
     return this.#reportWith(withComments(this.#options, node.comments))
   }
@@ -121,7 +121,7 @@ class Linter {
     const globals = globalArguments(read.globals, build, escape, node => (this.#node = node))
     const { readPlatform } = this.#context
     const names = read.stages.map(({ from }) =>
-      lintFrom(from, { globals, escape, readPlatform, report: this.#at(from.node) }),
+      lintFrom(from, { globals, escape, readPlatform, report: this.#enterInstruction(from.node) }),
     )
     this.#lintStages(read, names, globals, escape)
   }
@@ -145,7 +145,7 @@ class Linter {
     }
     this.#isInStage = true
     const results = new Map<number | undefined, LintedStage>()
-    const lint = { ...context, args: globals.args, escape, at: (node: DockerfileNode) => this.#at(node) }
+    const lint = { ...context, args: globals.args, escape, at: (node: DockerfileNode) => this.#enterInstruction(node) }
     for (const [index, stage] of stages.entries())
       if (context.allStages || reachable.has(index))
         results.set(
@@ -155,7 +155,7 @@ class Linter {
   }
 
   #image(name: string, { node, instruction }: FromNode): LintedStage {
-    if (name === 'scratch') return { config: {}, isUnknown: false }
+    if (name === 'scratch') return { config: {}, isBaseUnknown: false }
     const { baseImage, targetPlatform } = this.#context
     const image = baseImage?.(name)
     const withoutVariant = (platform: string): string => platform.split('/', 2).join('/')
@@ -170,7 +170,7 @@ class Linter {
         `Base image ${name} was pulled with platform ${JSON.stringify(image.platform)}, expected ` +
           `${JSON.stringify(targetPlatform)} for current build`,
       )
-    return { config: image?.config ?? {}, isUnknown: image === undefined }
+    return { config: image?.config ?? {}, isBaseUnknown: image === undefined }
   }
 }
 
@@ -233,10 +233,12 @@ function knownNames(list: string): readonly string[] {
 
 /** The options for an instruction: a comment `# check=skip=…` before it adds to those of the file. */
 function withComments(options: CheckOptions, comments: readonly string[]): CheckOptions {
-  const own = comments.map(comment => /^check\s*=\s*(\S+)/i.exec(comment)?.[1]).find(value => value !== undefined)
-  if (own === undefined) return options
+  const inlineOptions = comments
+    .map(comment => /^check\s*=\s*(\S+)/i.exec(comment)?.[1])
+    .find(value => value !== undefined)
+  if (inlineOptions === undefined) return options
   try {
-    const { skip, experimental } = readCheckOptions(own)
+    const { skip, experimental } = readCheckOptions(inlineOptions)
     return {
       ...options,
       skip: [...options.skip, ...skip],

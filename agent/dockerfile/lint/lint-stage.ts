@@ -17,7 +17,7 @@ import { commandOf, hintFor, type Report } from './finding.ts'
 export interface LintedStage {
   readonly config: ImageConfig
   /** The base image's configuration is unknown, so it may define more variables. */
-  readonly isUnknown: boolean
+  readonly isBaseUnknown: boolean
   /** The stage has used a variable that the unknown base may define, so apparent errors may be false. */
   readonly isGuessed?: boolean
   readonly args?: BuildArguments
@@ -50,19 +50,19 @@ export function lintStage({ from, instructions }: ReadStage, base: LintedStage, 
 class StageWalk {
   readonly #lint: StageLint
   readonly #args: BuildArguments
-  readonly #isUnknown: boolean
+  readonly #isBaseUnknown: boolean
   /** The last CMD, ENTRYPOINT and HEALTHCHECK so far, to report repeats: only the last of each takes effect. */
-  readonly #single = new Map<Instruction['kind'], DockerfileNode>()
+  readonly #lastNodeByKind = new Map<Instruction['kind'], DockerfileNode>()
   #stage: StageConfig
-  #isGuessed: boolean
+  #usedUnknownVariable: boolean
   #hasWorkdir: boolean
 
   constructor(stage: StageConfig, base: LintedStage, lint: StageLint) {
     this.#lint = lint
     this.#args = lint.args.forStage(base.args)
     this.#stage = stage
-    this.#isUnknown = base.isUnknown
-    this.#isGuessed = base.isGuessed === true
+    this.#isBaseUnknown = base.isBaseUnknown
+    this.#usedUnknownVariable = base.isGuessed === true
     this.#hasWorkdir = base.hasWorkdir === true
   }
 
@@ -70,8 +70,8 @@ class StageWalk {
     const { config } = this.#stage
     return {
       config,
-      isUnknown: this.#isUnknown,
-      isGuessed: this.#isGuessed,
+      isBaseUnknown: this.#isBaseUnknown,
+      isGuessed: this.#usedUnknownVariable,
       args: this.#args,
       hasWorkdir: this.#hasWorkdir,
     }
@@ -83,7 +83,8 @@ class StageWalk {
       this.#check(instruction, node, report)
       this.#apply(instruction, this.#variables(node, instruction.kind === 'expose' ? undefined : report), node, report)
     } catch (error) {
-      if (!this.#isGuessed || !(error instanceof ShoalError) || hasCode(error, 'dockerfile-too-large')) throw error
+      if (!this.#usedUnknownVariable || !(error instanceof ShoalError) || hasCode(error, 'dockerfile-too-large'))
+        throw error
     }
   }
 
@@ -146,7 +147,7 @@ class StageWalk {
 
   #workdir(path: string, node: DockerfileNode, report: Report): void {
     // A variable of an unknown base image may well be absolute.
-    if (!this.#hasWorkdir && !path.startsWith('/') && !(this.#isGuessed && node.rest.includes('$')))
+    if (!this.#hasWorkdir && !path.startsWith('/') && !(this.#usedUnknownVariable && node.rest.includes('$')))
       report(
         'WorkdirRelativePath',
         node,
@@ -182,8 +183,8 @@ class StageWalk {
     const reported = new Set<string>()
     return watched(this.#args.variables(config), (name, value) => {
       if (value !== undefined) return
-      this.#isGuessed ||= this.#isUnknown
-      if (this.#isUnknown || this.#args.isDeclared(name) || reported.has(name)) return
+      this.#usedUnknownVariable ||= this.#isBaseUnknown
+      if (this.#isBaseUnknown || this.#args.isDeclared(name) || reported.has(name)) return
       reported.add(name)
       report?.(
         'UndefinedVar',
@@ -194,8 +195,8 @@ class StageWalk {
   }
 
   #checkNotRepeated(kind: Instruction['kind'], node: DockerfileNode, report: Report): void {
-    const earlier = this.#single.get(kind)
-    this.#single.set(kind, node)
+    const earlier = this.#lastNodeByKind.get(kind)
+    this.#lastNodeByKind.set(kind, node)
     if (earlier === undefined) return
     const command = commandOf(node)
     report(

@@ -17,9 +17,10 @@ export function staleBindWarnings(
   const staleSource = (id: string, { Type, Source, Name = '' }: ContainerMount): string | undefined => {
     const options = (Type === 'volume' && volumes.find(Name)?.options) || {}
     const folder = Type === 'bind' ? Source : isBindVolume(options) ? options['device'] : undefined
-    const own = folder && binds.ownFolder(folder)
-    if (!own || own === folder || !launcher.specOf(id)?.mounts.some(({ source }) => source === Source)) return undefined
-    return Type === 'bind' || !isSameFile(Source, own) ? folder : undefined
+    const redirected = folder && binds.redirectedFolder(folder)
+    if (!redirected || redirected === folder || !launcher.specOf(id)?.mounts.some(({ source }) => source === Source))
+      return undefined
+    return Type === 'bind' || !isSameFile(Source, redirected) ? folder : undefined
   }
   return table
     .all()

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { KernelProcesses } from '../../kernel/kernel.ts'
-import { lookInto } from './peek-stream.ts'
+import { peekStream } from './peek-stream.ts'
 
 export const MAGIC_BYTES = 6
 /** Each piece of zlib's output is a round through libuv's pool; its default is 16 KiB. */
@@ -28,7 +28,7 @@ export async function decompressed(
   source: AsyncIterable<Uint8Array>,
   processes: Pick<KernelProcesses, 'filter'>,
 ): Promise<AsyncIterable<Uint8Array>> {
-  const { head, source: whole } = await lookInto(source, MAGIC_BYTES - 1)
+  const { head, source: whole } = await peekStream(source, MAGIC_BYTES - 1)
   return isCompressed(head) ? unpacked(head, whole, processes) : whole
 }
 

@@ -22,7 +22,7 @@ import {
   type LayerKind,
   type PackTreeOptions,
 } from './pack-arguments.ts'
-import { lookInto } from './peek-stream.ts'
+import { peekStream } from './peek-stream.ts'
 import { overlayChanges, type Change } from './overlay-changes.ts'
 import { packTree } from './pack-tree.ts'
 import type { FollowedTar, ListedFile, TreePrograms, UnpackReport } from './tree-programs.ts'
@@ -87,7 +87,7 @@ export class FileTrees {
       await this.#pipe(programs, argv, tar)
       return
     }
-    const { source } = await lookInto(tar, SMALL_ARCHIVE_BYTES)
+    const { source } = await peekStream(tar, SMALL_ARCHIVE_BYTES)
     await programs.unpack(argv, source).catch((error: unknown) => {
       // The source may fail too, as a damaged gzip stream does.
       throw unpackError(error)
@@ -108,7 +108,7 @@ export class FileTrees {
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
     const argv = unpackArguments(directory, options, limit.bytes)
     if (this.#programs === undefined || argv === undefined || !lendsBody(upload)) return upload
-    const { source } = await lookInto(upload, SMALL_ARCHIVE_BYTES)
+    const { source } = await peekStream(upload, SMALL_ARCHIVE_BYTES)
     const lent = lendsBody(source) ? source.lend() : undefined
     if (lent === undefined) return source
     await this.#programs.unpackLent(argv, lent, {
@@ -235,8 +235,8 @@ export class FileTrees {
 
   /** Lists a directory tree with the helper, in batches. Undefined if the caller should walk the tree itself. */
   async list(directory: string): Promise<AsyncIterable<readonly ListedFile[]> | undefined> {
-    const isArgument = typeof pathOf(directory) === 'string'
-    return isArgument && (await this.isLarge(directory)) ? this.#programs?.list(directory) : undefined
+    const isUtf8Path = typeof pathOf(directory) === 'string'
+    return isUtf8Path && (await this.isLarge(directory)) ? this.#programs?.list(directory) : undefined
   }
 
   /** Starts a read-only walk in this process, and switches to the helper if the tree turns out to be large. */

@@ -28,7 +28,8 @@ export class OpenFolders implements AsyncDisposable {
   async find(parts: readonly string[]): Promise<PinnedFile> {
     const known = this.known(parts)
     if (known !== undefined) return known
-    const found = (await this.#below(parts)) ?? (await this.#root.find(`/${parts.join('/')}`, { follow: true }))
+    const found =
+      (await this.#openFromParent(parts)) ?? (await this.#root.find(`/${parts.join('/')}`, { follow: true }))
     this.#open.set(parts.join('/'), found)
     return found
   }
@@ -41,7 +42,7 @@ export class OpenFolders implements AsyncDisposable {
   }
 
   /** Fast path: opens the directory from its cached parent. */
-  async #below(parts: readonly string[]): Promise<PinnedFile | undefined> {
+  async #openFromParent(parts: readonly string[]): Promise<PinnedFile | undefined> {
     const parent = this.known(parts.slice(0, -1))
     if (parent === undefined || parts.length === 0) return undefined
     const child = await this.#root.child(parent, parts.at(-1) ?? '')

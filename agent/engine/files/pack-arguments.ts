@@ -19,9 +19,11 @@ export function packArguments(
   { root, name, selection = 'all' }: PackTreeOptions,
 ): readonly string[] | undefined {
   const { ids, mounts } = root.place
-  const above = start.parts.length === 0 ? '' : `${start.parts.join('/')}/`
-  const below = mounts.filter(([destination]) => destination.startsWith(above) && destination.length > above.length)
-  const mapping = ids ?? start.ids ?? below.find(([, mount]) => mount.ids !== undefined)?.[1].ids
+  const startPrefix = start.parts.length === 0 ? '' : `${start.parts.join('/')}/`
+  const mountsBelow = mounts.filter(
+    ([destination]) => destination.startsWith(startPrefix) && destination.length > startPrefix.length,
+  )
+  const mapping = ids ?? start.ids ?? mountsBelow.find(([, mount]) => mount.ids !== undefined)?.[1].ids
   const argv = [
     pathForHelper(start.path),
     name,
@@ -29,8 +31,8 @@ export function packArguments(
     mapText(mapping, 'uids'),
     mapText(mapping, 'gids'),
     ...['', '', flagOf(start.ids)],
-    ...below.flatMap(([destination, mount]) => [
-      destination.slice(above.length),
+    ...mountsBelow.flatMap(([destination, mount]) => [
+      destination.slice(startPrefix.length),
       pathForHelper(mount.source),
       flagOf(mount.ids),
     ]),

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
  * Peeks at more than `bytes` of a stream, if it has that many, and returns a source that still yields everything. A
  * Readable stays a Readable, since each wrapping generator costs as much as reading the data.
  */
-export async function lookInto(
+export async function peekStream(
   stream: AsyncIterable<Uint8Array>,
   bytes: number,
 ): Promise<{ readonly head: Buffer; readonly source: AsyncIterable<Uint8Array> }> {
@@ -23,19 +23,19 @@ export async function lookInto(
   const iterator = stream[Symbol.asyncIterator]()
   const head: Uint8Array[] = []
   let length = 0
-  let isWhole = false
+  let hasEnded = false
   let failure: { readonly reason: unknown } | undefined
-  while (!isWhole && length <= bytes) {
+  while (!hasEnded && length <= bytes) {
     try {
       const next = await iterator.next()
-      if (next.done === true) isWhole = true
+      if (next.done === true) hasEnded = true
       else {
         head.push(next.value)
         length += next.value.length
       }
     } catch (reason) {
       failure = { reason }
-      isWhole = true
+      hasEnded = true
     }
   }
   const source = async function* (): AsyncIterable<Uint8Array> {

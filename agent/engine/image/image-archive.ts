@@ -6,7 +6,7 @@ import { finished, pipeline } from 'node:stream/promises'
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createTarParser } from '../../../src/system/tar.ts'
 import { diskFull } from '../../disk/durable-file.ts'
-import { lookInto } from '../files/peek-stream.ts'
+import { peekStream } from '../files/peek-stream.ts'
 import type { ReadHeader } from '../files/make-room.ts'
 import { LAYER_RATIO_MAX, LAYER_UNPACKED_BYTES_FREE } from './layer-store.ts'
 import { malformedImage as malformed } from './malformed-image.ts'
@@ -80,7 +80,7 @@ async function unpack(tar: Readable, directory: string, { decompress, onTar }: A
         // Numbered, because an archive may contain a name twice. The last entry counts.
         const path = join(directory, String(count))
         const contents = unbroken(entry as AsyncIterable<Uint8Array>, bound)
-        const { head, source } = await lookInto(contents, BLOCK_BYTES)
+        const { head, source } = await peekStream(contents, BLOCK_BYTES)
         if (isTar(head)) {
           await writeFile(path, '')
           await onTar({ name, path, sizeBytes: entry.header.size }, source)

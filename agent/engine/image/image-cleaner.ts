@@ -41,10 +41,10 @@ export class ImageCleaner {
     const isRemovable = (image: StoredImage): boolean => !needed.has(image.id) && this.#isUnused(image, criteria)
     const marked = store.all().filter(({ id }) => store.marks.get(id)?.kind === criteria.kind)
     for (const first of marked.sort((a, b) => usedMs(a) - usedMs(b))) {
-      const turnMs = usedMs(first)
+      const cutoffMs = usedMs(first)
       // Also retry the image's parent steps, which were skipped earlier because it still depended on them.
       for (const image of store.familyOf(first)) {
-        const cleaned = usedMs(image) <= turnMs ? await this.#remove(image, isRemovable) : undefined
+        const cleaned = usedMs(image) <= cutoffMs ? await this.#remove(image, isRemovable) : undefined
         if (cleaned === undefined) break
         yield cleaned
       }

@@ -55,10 +55,10 @@ export class ImageMarks {
 
   async set(id: string, kind: MarkKind): Promise<void> {
     const nowMs = this.#clock.nowMs()
-    const isRescued = this.#marks.get(id)?.kind === 'cache' && kind === 'built'
+    const isPromotedFromCache = this.#marks.get(id)?.kind === 'cache' && kind === 'built'
     this.#marks.set(id, { kind, markedMs: nowMs, usedMs: nowMs, savedUseMs: nowMs })
     // If the write fails, delete the file, so that the previous mark does not come back after a restart.
-    await this.#save(id, isRescued).catch(() => rm(this.#pathOf(id), { force: true }))
+    await this.#save(id, isPromotedFromCache).catch(() => rm(this.#pathOf(id), { force: true }))
   }
 
   /** Updates the image's last-used time. */

@@ -13,7 +13,7 @@ import { decompress, findDecompressor, isCompressed, MAGIC_BYTES } from '../file
 import { FileTrees, SMALL_ARCHIVE_BYTES } from '../files/file-trees.ts'
 import type { GrowingFile } from '../files/growing-file.ts'
 import type { Graft } from '../files/pack-arguments.ts'
-import { lookInto } from '../files/peek-stream.ts'
+import { peekStream } from '../files/peek-stream.ts'
 import { TreePrograms, type FollowedTar } from '../files/tree-programs.ts'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import { malformedImage } from './malformed-image.ts'
@@ -193,7 +193,7 @@ export class LayerStore {
   /** The first half of add(), for a layer that may turn out not to be needed. */
   async unpack(tar: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<UnpackedLayer> {
     if (this.trees.isPacked(tar)) return this.#unpack(() => tar, { signal })
-    const { head, source } = await lookInto(tar, lendsBody(tar) ? SMALL_ARCHIVE_BYTES : MAGIC_BYTES)
+    const { head, source } = await peekStream(tar, lendsBody(tar) ? SMALL_ARCHIVE_BYTES : MAGIC_BYTES)
     if (!isCompressed(head)) return this.#unpack(() => source, { signal })
     const packed = { bytes: 0 }
     return this.#unpack(

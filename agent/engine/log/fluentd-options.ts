@@ -41,8 +41,8 @@ export const FLUENTD_OPTIONS: readonly string[] = [
   'fluentd-write-timeout',
 ]
 
-const HOST = '127.0.0.1'
-const PORT = 24224
+const DEFAULT_HOST = '127.0.0.1'
+const DEFAULT_PORT = 24224
 const PORT_MAX = 65_535
 const RETRY_MS = 1000
 const RETRY_GROWTH = 1.5
@@ -95,7 +95,11 @@ export function parseFluentdAddress(text: string): FluentdAddress {
   if (rest.includes('/')) throw invalid('should not contain a path element')
   const [, bracketed, plain = '', port = ''] = /^(?:\[([^\]]+)\]|([^:]*))(?::(.*))?$/.exec(rest) ?? []
   if (port !== '' && !(/^\d+$/.test(port) && Number(port) <= PORT_MAX)) throw invalid(`invalid port: '${port}'`)
-  return { kind: scheme, host: bracketed ?? (plain === '' ? HOST : plain), port: port === '' ? PORT : Number(port) }
+  return {
+    kind: scheme,
+    host: bracketed ?? (plain === '' ? DEFAULT_HOST : plain),
+    port: port === '' ? DEFAULT_PORT : Number(port),
+  }
 }
 
 /** Only validates the option: the log file on disk is the buffer. */

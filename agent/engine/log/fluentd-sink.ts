@@ -7,7 +7,7 @@ import type { FluentdPlan } from './fluentd-options.ts'
 import { LogConnection, type LogServerAddress } from './log-connection.ts'
 import type { LogMessage, LogSink } from './log-sink.ts'
 
-const CHUNK_LENGTH = 16
+const ACK_ID_BYTES = 16
 
 /** Extension type of EventTime in the forward protocol: seconds and nanoseconds. */
 const EVENT_TIME = 0
@@ -52,7 +52,7 @@ class FluentdSink implements LogSink {
   async send(message: LogMessage): Promise<void> {
     const { hasAcks, writeTimeoutMs, readTimeoutMs } = this.#plan
     const server = await this.#current()
-    const chunk = hasAcks ? this.#nextChunk(message.atNs) : undefined
+    const chunk = hasAcks ? this.#nextAckId(message.atNs) : undefined
     const event = formatFluentdEvent(this.#plan, message, chunk)
     await this.#withTimeout(writeTimeoutMs, server.connection.write(event), 'write: i/o timeout')
     if (chunk !== undefined)
@@ -79,8 +79,8 @@ class FluentdSink implements LogSink {
   }
 
   /** An acknowledgement id in the protocol's format: unique 128 bits in base64. */
-  #nextChunk(atNs: bigint): string {
-    const id = Buffer.alloc(CHUNK_LENGTH)
+  #nextAckId(atNs: bigint): string {
+    const id = Buffer.alloc(ACK_ID_BYTES)
     id.writeBigUInt64BE(atNs, 0)
     id.writeBigUInt64BE(this.#count++, 8)
     return id.toString('base64')

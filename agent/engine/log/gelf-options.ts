@@ -29,7 +29,7 @@ export const GELF_OPTIONS: readonly string[] = [
 const COMPRESSIONS: readonly string[] = ['gzip', 'zlib', 'none']
 const LEVEL_MIN = -1
 const LEVEL_MAX = 9
-const LEVEL = 1
+const DEFAULT_LEVEL = 1
 const TRIES_MAX = 3
 const RETRY_SECONDS = 1
 /** Limit for additional fields. With the longest line they still fit into the 128 datagrams of a message. */
@@ -41,14 +41,15 @@ const FIELDS_BYTES_MAX = 64 * 1024
  */
 export function planGelf(options: LogOptionValues, fields: Readonly<Record<string, string>>): GelfPlan {
   const address = parseGelfAddress(options['gelf-address'] ?? '')
-  const wrong = (name: string): Error =>
+  const unknownValueError = (name: string): Error =>
     invalidLogOption(`unknown value ${JSON.stringify(options[name])} for log opt "${name}" for gelf log driver`)
-  const { 'gelf-compression-type': compression = 'gzip', 'gelf-compression-level': level = String(LEVEL) } = options
+  const { 'gelf-compression-type': compression = 'gzip', 'gelf-compression-level': level = String(DEFAULT_LEVEL) } =
+    options
   if (address.kind !== 'udp' && Object.keys(options).some(name => name.startsWith('gelf-compression-')))
     throw invalidLogOption('compression is only supported on UDP')
-  if (!COMPRESSIONS.includes(compression)) throw wrong('gelf-compression-type')
+  if (!COMPRESSIONS.includes(compression)) throw unknownValueError('gelf-compression-type')
   if (!/^[+-]?\d+$/.test(level) || Number(level) < LEVEL_MIN || Number(level) > LEVEL_MAX)
-    throw wrong('gelf-compression-level')
+    throw unknownValueError('gelf-compression-level')
   const tcpNumber = (name: string, fallback: number): number => {
     const text = options[name]
     if (text === undefined) return fallback

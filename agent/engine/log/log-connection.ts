@@ -6,7 +6,7 @@ import { messageOf, type ShoalError } from '../../../src/base/errors.ts'
 import { sendFailed } from './datagram-sink.ts'
 import type { LogMessage, LogSink } from './log-sink.ts'
 
-const CONNECT_MS = 10_000
+const CONNECT_TIMEOUT_MS = 10_000
 
 export type LogServerAddress =
   | { readonly kind: 'unix'; readonly path: string }
@@ -81,7 +81,7 @@ function connected(address: LogServerAddress): Promise<Socket> {
       socket.destroy()
       reject(sendFailed(`dial ${place}: ${reason}`))
     }
-    socket.setTimeout(CONNECT_MS, () => fail('i/o timeout'))
+    socket.setTimeout(CONNECT_TIMEOUT_MS, () => fail('i/o timeout'))
     socket.on('error', error =>
       fail((error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? 'connect: connection refused' : error.message),
     )

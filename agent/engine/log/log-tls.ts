@@ -14,10 +14,10 @@ export interface LogTls {
 
 /** @throws `invalid-log-option` */
 export async function tlsOptions(tls: LogTls): Promise<ConnectionOptions> {
-  const own = tls.caFile === '' ? [] : [readOptionFile(tls.caFile, 'CA certificate')]
+  const extraAuthorities = tls.caFile === '' ? [] : [readOptionFile(tls.caFile, 'CA certificate')]
   return {
     rejectUnauthorized: !tls.skipVerify,
-    ca: [await systemRoots(), ...own],
+    ca: [await systemRoots(), ...extraAuthorities],
     ...(tls.certFile === '' && tls.keyFile === ''
       ? {}
       : { cert: readOptionFile(tls.certFile, 'X509 certificate'), key: readOptionFile(tls.keyFile, 'X509 key') }),

@@ -22,7 +22,7 @@ const LOGS_PATH = '/v1/logs'
 const TIMEOUT = '10s'
 const TIMEOUT_MS_MAX = 600_000
 const HEADER = /^([\w!#$%&'*+.^`|~-]+)\s*([=:])\s*(.*)$/
-const OWN_HEADERS = ['content-type', 'content-length', 'content-encoding', 'transfer-encoding', 'accept-encoding']
+const RESERVED_HEADERS = ['content-type', 'content-length', 'content-encoding', 'transfer-encoding', 'accept-encoding']
 
 export type Headers = Readonly<Record<string, string>>
 
@@ -111,7 +111,8 @@ export function parseHeaders(text: string, option: string): Headers {
           : given
       if (name === '' || value === '' || /[^\t\x20-\x7e\x80-\xff]/.test(value))
         throw invalidLogOption(`${option}: header ${at + 1} is not of the form name=value`)
-      if (OWN_HEADERS.includes(name.toLowerCase())) throw invalidLogOption(`${option}: the driver sets ${name} itself`)
+      if (RESERVED_HEADERS.includes(name.toLowerCase()))
+        throw invalidLogOption(`${option}: the driver sets ${name} itself`)
       return [name.toLowerCase(), value]
     }),
   )

@@ -16,7 +16,7 @@ import { PluginProcesses, type PluginProcessesOptions } from './plugin-processes
 import { PluginRegistry, type PluginRegistryOptions } from './plugin-registry.ts'
 import { assign, settingsOf, stillSettable } from './plugin-settings.ts'
 import { PluginStore, type PluginRecord, type Staging } from './plugin-store.ts'
-import { PluginSupervisor, START_MS } from './plugin-supervisor.ts'
+import { PluginSupervisor, START_TIMEOUT_MS } from './plugin-supervisor.ts'
 
 export interface LocalPluginsOptions
   extends Omit<PluginProcessesOptions, 'store'>, Omit<PluginRegistryOptions, 'kernel'> {
@@ -51,7 +51,9 @@ export class LocalPlugins implements AsyncDisposable {
   /** Loads the plugins, resumes the enabled ones, and stops those whose enable or disable was interrupted. */
   async restore(): Promise<void> {
     await this.#store.open()
-    await this.#each(record => (record.enabled ? this.#supervisor.resume(record) : this.#supervisor.stop(record)))
+    await this.#forEachPlugin(record =>
+      record.enabled ? this.#supervisor.resume(record) : this.#supervisor.stop(record),
+    )
   }
   /** Ids of the runtime containers that belong to plugins. */
   ids(): readonly string[] {
@@ -63,7 +65,7 @@ export class LocalPlugins implements AsyncDisposable {
   }
   /** Stops all plugins for a shutdown; they stay enabled. */
   async end(): Promise<void> {
-    await this.#each(record => this.#supervisor.stop(record))
+    await this.#forEachPlugin(record => this.#supervisor.stop(record))
   }
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#supervisor[Symbol.asyncDispose]()
@@ -129,7 +131,7 @@ export class LocalPlugins implements AsyncDisposable {
     await this.#change(ref, async record => {
       if (record.enabled) throw enabledError(record, 'plugin already enabled: ')
       checkRunnable(record.name, record.config)
-      await this.#supervisor.start(record, timeoutSeconds > 0 ? timeoutSeconds * 1000 : START_MS)
+      await this.#supervisor.start(record, timeoutSeconds > 0 ? timeoutSeconds * 1000 : START_TIMEOUT_MS)
       await this.#store.save({ ...record, enabled: true }).catch(async (error: unknown) => {
         await this.#supervisor.stop(record)
         throw error
@@ -202,7 +204,7 @@ export class LocalPlugins implements AsyncDisposable {
     await this.#locks.run(name, () => work(this.#store.get(name)))
   }
 
-  async #each(work: (record: PluginRecord) => Promise<void>): Promise<void> {
+  async #forEachPlugin(work: (record: PluginRecord) => Promise<void>): Promise<void> {
     const failed = (plugin: string) => (error: unknown) =>
       this.#options.logger.error('a plugin could not be resumed or stopped', { plugin, reason: messageOf(error) })
     await Promise.all(this.#store.all().map(record => work(record).catch(failed(record.name))))

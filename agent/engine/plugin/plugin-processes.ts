@@ -63,7 +63,7 @@ export class PluginProcesses {
     const { socket, log } = this.paths(record)
     if (Buffer.byteLength(socket) > SOCKET_PATH_MAX)
       throw notStarted(record.name, `${socket} is too long for a Unix socket; use a shorter --exec-root`)
-    await this.#end(record)
+    await this.#endProcess(record)
     const logStart = (await stat(log).catch(() => undefined))?.size ?? 0
     const launched = await this.#launch(record)
     try {
@@ -79,11 +79,11 @@ export class PluginProcesses {
 
   /** Ends the process if there is one, and detaches what the plugin has mounted. */
   async stop(record: PluginRecord): Promise<void> {
-    await this.#end(record)
+    await this.#endProcess(record)
     await this.#options.store.unmount(this.paths(record).propagatedMount)
   }
 
-  async #end(record: PluginRecord): Promise<void> {
+  async #endProcess(record: PluginRecord): Promise<void> {
     const { launcher, clock } = this.#options
     const { cgroupPath, sockets } = this.paths(record)
     const running = await this.adopt(record)

@@ -23,7 +23,7 @@ interface Watch {
 }
 
 /** Time for a plugin to listen on its socket, unless `plugin enable --timeout` sets another. */
-export const START_MS = 30_000
+export const START_TIMEOUT_MS = 30_000
 const RESTART_MS_MIN = 100
 /** The longest restart delay. A plugin that has run this long also resets its backoff. */
 const RESTART_MS_MAX = 10_000
@@ -115,7 +115,7 @@ export class PluginSupervisor implements AsyncDisposable {
   async #tryStart(record: PluginRecord, signal: AbortSignal): Promise<Launched | undefined> {
     try {
       signal.throwIfAborted()
-      return await this.#options.processes.start(record, START_MS, signal)
+      return await this.#options.processes.start(record, START_TIMEOUT_MS, signal)
     } catch (error) {
       if (!signal.aborted)
         this.#options.logger.error('a plugin did not start', { plugin: record.name, reason: messageOf(error) })

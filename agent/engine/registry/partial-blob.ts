@@ -29,7 +29,7 @@ export class PartialBlob implements AsyncDisposable {
     const part = new PartialBlob(path, digest, onRestart)
     try {
       for await (const chunk of createReadStream(path, { highWaterMark: READ_BYTES, signal }))
-        part.#count(chunk as Buffer)
+        part.#hashAndCount(chunk as Buffer)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
@@ -50,7 +50,7 @@ export class PartialBlob implements AsyncDisposable {
     const file = await this.#opened()
     const writing = file.writev([...chunks])
     const before = this.#length
-    for (const chunk of chunks) this.#count(chunk)
+    for (const chunk of chunks) this.#hashAndCount(chunk)
     const { bytesWritten } = await writing
     // A short write reports no error. Writing the rest either succeeds or throws the cause.
     if (before + bytesWritten < this.#length) await file.appendFile(Buffer.concat(chunks).subarray(bytesWritten))
@@ -83,7 +83,7 @@ export class PartialBlob implements AsyncDisposable {
     return (this.#file ??= await open(this.#path, 'a', 0o600))
   }
 
-  #count(chunk: Buffer): void {
+  #hashAndCount(chunk: Buffer): void {
     this.#hash.update(chunk)
     this.#length += chunk.length
   }

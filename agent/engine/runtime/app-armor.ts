@@ -55,7 +55,7 @@ export class AppArmor {
     if (!this.#kernel.host.hasAppArmor) return
     const text = defaultProfileText(existsSync(`/etc/apparmor.d/${ABI}`) ? ABI : undefined)
     const failure = await this.#kernel.processes
-      .run(['apparmor_parser', '--skip-cache', '--replace'], { input: one(Buffer.from(text)) })
+      .run(['apparmor_parser', '--skip-cache', '--replace'], { input: singleChunk(Buffer.from(text)) })
       .then(
         ({ code, stderr }) => (code === 0 ? '' : stderr.toString().trim().replace(/\n+/g, '; ')),
         (error: unknown) => messageOf(error),
@@ -66,6 +66,6 @@ export class AppArmor {
   }
 }
 
-async function* one(chunk: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* singleChunk(chunk: Uint8Array): AsyncGenerator<Uint8Array> {
   yield chunk
 }

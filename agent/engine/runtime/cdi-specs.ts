@@ -133,7 +133,7 @@ const EDIT_FIELDS: Fields = {
 }
 const SPEC_FIELDS = ['cdiVersion', 'kind', 'annotations', 'devices', 'containerEdits']
 const DEVICE_FIELDS = ['name', 'annotations', 'containerEdits']
-const NEEDED: Fields = {
+const REQUIRED_FIELDS: Fields = {
   deviceNodes: ['path'],
   mounts: ['hostPath', 'containerPath'],
   hooks: ['hookName', 'path'],
@@ -165,7 +165,7 @@ function editFaults(edits: CdiEdits): readonly string[] {
         ? []
         : ((edits[list as keyof CdiEdits] ?? []) as readonly object[]).flatMap(entry => [
             ...unknownFields(entry, fields, `containerEdits.${list}.`),
-            ...(NEEDED[list] ?? [])
+            ...(REQUIRED_FIELDS[list] ?? [])
               .filter(field => !(entry as Readonly<Record<string, unknown>>)[field])
               .map(field => `containerEdits.${list} has an entry without ${field}`),
           ]),

@@ -34,7 +34,7 @@ export function compactFilter(bytes: Buffer): Buffer {
   const starts = rangeStarts(program)
   let next: number | undefined
   // The first entry is the default case, for all architectures that the filter does not name.
-  for (const architecture of [unnamed(architectures), ...architectures]) {
+  for (const architecture of [unusedArchitecture(architectures), ...architectures]) {
     const ranges = rangesOf(program, architecture, starts)
     if (ranges === undefined) return bytes
     const body = writer.search(ranges)
@@ -73,8 +73,12 @@ export function writeFilter(program: readonly FilterInstruction[]): Buffer {
 function namedArchitectures(program: readonly FilterInstruction[]): readonly number[] | undefined {
   const known = new Set(Object.values(OP))
   const [first] = program
-  const isRead = ({ code, k }: FilterInstruction): boolean => code === OP.load && k === DATA.architecture
-  if (first === undefined || !isRead(first) || program.slice(1).some(each => isRead(each) || !known.has(each.code)))
+  const loadsArchitecture = ({ code, k }: FilterInstruction): boolean => code === OP.load && k === DATA.architecture
+  if (
+    first === undefined ||
+    !loadsArchitecture(first) ||
+    program.slice(1).some(each => loadsArchitecture(each) || !known.has(each.code))
+  )
     return undefined
   const found = new Set<number>()
   const waiting = [1]
@@ -89,7 +93,7 @@ function namedArchitectures(program: readonly FilterInstruction[]): readonly num
   return [...found]
 }
 
-function unnamed(architectures: readonly number[]): number {
+function unusedArchitecture(architectures: readonly number[]): number {
   let value = 0
   while (architectures.includes(value)) value += 1
   return value
@@ -113,7 +117,7 @@ function rangesOf(
     const at = decide(program, architecture, start)
     if (at === undefined) return undefined
     const last = ranges.at(-1)
-    if (last === undefined || !isSame(program, last.at, at)) ranges.push({ start, at })
+    if (last === undefined || !hasSameOutcome(program, last.at, at)) ranges.push({ start, at })
   }
   return ranges
 }
@@ -135,7 +139,7 @@ function decide(program: readonly FilterInstruction[], architecture: number, cal
   }
 }
 
-function isSame(program: readonly FilterInstruction[], a: number, b: number): boolean {
+function hasSameOutcome(program: readonly FilterInstruction[], a: number, b: number): boolean {
   return a === b || (program[a]?.code === OP.end && program[b]?.code === OP.end && program[a].k === program[b].k)
 }
 
@@ -158,12 +162,12 @@ class FilterWriter {
 
   /** Reads a field, then continues at `next`. */
   load(field: number, next: number): number {
-    return this.#before(next, { code: OP.load, jt: 0, jf: 0, k: field })
+    return this.#emitBefore(next, { code: OP.load, jt: 0, jf: 0, k: field })
   }
 
   branch(code: number, k: number, yes: number, no: number): number {
     // The second jump may move the first target one further away.
-    const [jt, jf] = [this.#near(yes, 1), this.#near(no, 0)]
+    const [jt, jf] = [this.#withinBranchRange(yes, 1), this.#withinBranchRange(no, 0)]
     const length = this.#reversed.length
     return this.#add({ code, jt: length - jt, jf: length - jf, k })
   }
@@ -188,21 +192,21 @@ class FilterWriter {
     const instruction = this.#source[at]
     if (instruction === undefined) throw new RangeError(`the filter has no instruction ${at}`)
     const { code, jt, jf, k } = instruction
-    if (code === OP.end) return this.#end(instruction)
+    if (code === OP.end) return this.#emitReturn(instruction)
     const known = this.#copies.get(at)
     if (known !== undefined) return known
     const position =
       code === OP.jump
         ? this.#copy(at + 1 + k)
         : code === OP.load || code === OP.and
-          ? this.#before(this.#copy(at + 1), instruction)
+          ? this.#emitBefore(this.#copy(at + 1), instruction)
           : this.branch(code, k, this.#copy(at + 1 + jt), this.#copy(at + 1 + jf))
     this.#copies.set(at, position)
     return position
   }
 
   /** Emits a return. It is duplicated if the previous one is out of reach, which costs no more than a jump. */
-  #end(instruction: FilterInstruction): number {
+  #emitReturn(instruction: FilterInstruction): number {
     const known = this.#ends.get(instruction.k)
     if (known !== undefined && this.#reversed.length - known < BRANCH_MAX) return known
     const position = this.#add(instruction)
@@ -210,12 +214,12 @@ class FilterWriter {
     return position
   }
 
-  #before(next: number, instruction: FilterInstruction): number {
+  #emitBefore(next: number, instruction: FilterInstruction): number {
     if (next !== this.#reversed.length) this.#jump(next)
     return this.#add(instruction)
   }
 
-  #near(position: number, room: number): number {
+  #withinBranchRange(position: number, room: number): number {
     return this.#reversed.length + room - position > BRANCH_MAX ? this.#jump(position) : position
   }
 

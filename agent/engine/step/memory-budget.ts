@@ -26,11 +26,11 @@ export function memoryBudget(kernel: MemoryKernel, cgroup: string, reservedBytes
     availableBytes -
     (reservedBytes ?? Math.min(Math.max(totalBytes * RESERVE.share, RESERVE.bytesMin), RESERVE.bytesMax))
   let spareBytes = spare(host.memoryBytes, host.availableMemoryBytes())
-  for (let above = dirname(cgroup); ; above = dirname(above)) {
-    const limit = Number(cgroups.read(above, 'memory', MEMORY_FILES[cgroups.version].limit))
+  for (let ancestor = dirname(cgroup); ; ancestor = dirname(ancestor)) {
+    const limit = Number(cgroups.read(ancestor, 'memory', MEMORY_FILES[cgroups.version].limit))
     if (limit < host.memoryBytes)
-      spareBytes = Math.min(spareBytes, spare(limit, limit - unreclaimableBytes(kernel, above)))
-    if (above === '/') break
+      spareBytes = Math.min(spareBytes, spare(limit, limit - unreclaimableBytes(kernel, ancestor)))
+    if (ancestor === '/') break
   }
   return (
     Math.floor(Math.max(unreclaimableBytes(kernel, cgroup) + Math.max(spareBytes, 0), BUDGET_BYTES_MIN) / MIB) * MIB

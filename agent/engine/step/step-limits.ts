@@ -56,7 +56,7 @@ export class StepLimits {
   readonly #changes = new Mutex()
   #steps = 0
   #idleRounds = 0
-  #isOpen = false
+  #hasSharedCgroup = false
   /** The limit in force; 0 for none. */
   #memoryBytes = 0
 
@@ -69,17 +69,18 @@ export class StepLimits {
     const { cgroup, settings, kernel } = this.#options
     this.#steps++
     this.#idleRounds = 0
-    const isShared = !asked.CgroupParent && (await this.#changes.run(() => this.#open()))
+    const isShared = !asked.CgroupParent && (await this.#changes.run(() => this.#ensureSharedCgroup()))
     const { cpuShares = CPU_SHARES_DEFAULT, processes = Math.min(kernel.host.tasksMax >> 2, PROCESSES_MAX) } =
       settings()
-    const aloneBytes = isShared ? 0 : this.#wantedBytes()
+    const standaloneLimitBytes = isShared ? 0 : this.#wantedBytes()
     // Outside the shared cgroup, the step gets the shared limits as its own.
     const placed = isShared
       ? { CgroupParent: cgroup }
-      : { Memory: asked.Memory || aloneBytes, CpuShares: asked.CpuShares || cpuShares }
+      : { Memory: asked.Memory || standaloneLimitBytes, CpuShares: asked.CpuShares || cpuShares }
     return {
       hostConfig: { ...asked, ...placed, PidsLimit: processes, OomScoreAdj: OOM_SCORE },
-      describeMemory: () => describeMemory(asked.Memory ?? 0, isShared ? this.#memoryBytes : aloneBytes, settings()),
+      describeMemory: () =>
+        describeMemory(asked.Memory ?? 0, isShared ? this.#memoryBytes : standaloneLimitBytes, settings()),
       [Symbol.dispose]: () => void this.#steps--,
     }
   }
@@ -90,8 +91,8 @@ export class StepLimits {
   }
 
   /** @returns false where the cgroup cannot be made */
-  async #open(): Promise<boolean> {
-    if (this.#isOpen) return true
+  async #ensureSharedCgroup(): Promise<boolean> {
+    if (this.#hasSharedCgroup) return true
     const { kernel, cgroup, settings, tasks, logger } = this.#options
     const { cgroups, host } = kernel
     const { cpuShares = CPU_SHARES_DEFAULT, processes } = settings()
@@ -111,7 +112,7 @@ export class StepLimits {
       logger.warn('build steps have no common cgroup; each is limited alone', { cgroup, err })
       return false
     }
-    this.#isOpen = true
+    this.#hasSharedCgroup = true
     tasks.run('limits of build steps', signal => this.#adjustUntilIdle(signal))
     return true
   }
@@ -123,7 +124,7 @@ export class StepLimits {
       isOver = await this.#changes.run(async () => {
         if (this.#steps === 0) this.#idleRounds++
         if (signal.aborted || this.#idleRounds > IDLE_ROUNDS_MAX) {
-          this.#isOpen = false
+          this.#hasSharedCgroup = false
           await kernel.cgroups.remove(cgroup)
           return true
         }
@@ -152,14 +153,14 @@ export class StepLimits {
   }
 }
 
-function describeMemory(ownBytes: number, commonBytes: number, { memoryBytes }: StepResources): string {
+function describeMemory(stepLimitBytes: number, sharedLimitBytes: number, { memoryBytes }: StepResources): string {
   const size = (bytes: number): string => binarySize(bytes, 4)
-  if (ownBytes > 0 && (commonBytes === 0 || ownBytes <= commonBytes))
-    return `the step may use ${size(ownBytes)} (--memory of the build)`
-  if (commonBytes === 0) return 'the host has none left'
+  if (stepLimitBytes > 0 && (sharedLimitBytes === 0 || stepLimitBytes <= sharedLimitBytes))
+    return `the step may use ${size(stepLimitBytes)} (--memory of the build)`
+  if (sharedLimitBytes === 0) return 'the host has none left'
   const origin = memoryBytes === undefined ? ', which is what this host can spare' : ''
   return (
-    `all build steps together may use ${size(commonBytes)}${origin}; ` +
+    `all build steps together may use ${size(sharedLimitBytes)}${origin}; ` +
     'change that with builder.resources.memory in daemon.json'
   )
 }

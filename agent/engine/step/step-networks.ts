@@ -58,16 +58,16 @@ export class StepNetworks {
     const { NetworkMode, ExtraHosts, Privileged } = step.hostConfig
     const key = JSON.stringify([step.config.Hostname, NetworkMode, ExtraHosts])
     const attached = this.#takeIdle(key) ?? (await this.#attach(step, key))
-    let isClean = false
+    let isReusable = false
     try {
       const result = await work(attached)
-      isClean =
+      isReusable =
         Privileged !== true &&
         clock.monotonicMs() - attached.sinceMs < AGE_MS_MAX &&
         networks.hasOpenedTcp?.(attached.id) === false
       return result
     } finally {
-      this.#release(attached, isClean)
+      this.#release(attached, isReusable)
     }
   }
 
@@ -78,10 +78,10 @@ export class StepNetworks {
     return attached
   }
 
-  #release(attached: AttachedNetwork, isClean: boolean): void {
+  #release(attached: AttachedNetwork, isReusable: boolean): void {
     const { networks, layers, clock, tasks } = this.#options
     tasks.run('network of a build step', async ending => {
-      if (isClean) {
+      if (isReusable) {
         const taken = new AbortController()
         const end = (): void => taken.abort()
         this.#idle.set(attached, taken)

@@ -37,7 +37,7 @@ export class KeptVolumes {
   }
 
   /** Registers a callback through which the cluster protects further volumes, until the result is disposed. */
-  ask(findNeeded: FindNeeded): Disposable {
+  registerFindNeeded(findNeeded: FindNeeded): Disposable {
     this.#findNeeded = findNeeded
     return { [Symbol.dispose]: () => void (this.#findNeeded === findNeeded && (this.#findNeeded = undefined)) }
   }

@@ -30,7 +30,7 @@ interface OpenVolume extends AsyncDisposable {
 /** Copies files into and out of volumes without a container. Symbolic links in a volume cannot lead out of it. */
 export class VolumeArchives {
   readonly #deps: Deps
-  #users = 0
+  #lastUserNumber = 0
 
   constructor(deps: Deps) {
     this.#deps = deps
@@ -83,7 +83,7 @@ export class VolumeArchives {
     const { volumes } = this.#deps
     // Stage in an anonymous volume whose owner is not a container, so that the daemon's next start removes it after a
     // crash.
-    const owner = `fill-${++this.#users}`
+    const owner = `fill-${++this.#lastUserNumber}`
     const { Name: staging = '' } = await volumes.create({}, owner)
     try {
       await this.write(staging, '/', tar)
@@ -103,7 +103,7 @@ export class VolumeArchives {
 
   async #open(name: string): Promise<OpenVolume> {
     const { volumes } = this.#deps
-    const user = `archive-${++this.#users}`
+    const user = `archive-${++this.#lastUserNumber}`
     const path = await volumes.acquire(name, user)
     const release = async (): Promise<void> => void (await volumes.release(name, user))
     try {

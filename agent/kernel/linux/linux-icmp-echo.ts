@@ -60,29 +60,29 @@ export class LinuxEchoes implements Echoes {
     }
   }
 
-  #openOne(ip: Family, netns: NetnsPath, onEcho: (echo: Echo) => void): EchoSocket {
+  #openOne(ipVersion: Family, netns: NetnsPath, onEcho: (echo: Echo) => void): EchoSocket {
     const libc = this.#libc
-    const { family, protocol, unbroken, address: place, headerBytes } = FAMILIES[ip]
+    const { family, protocol, unbroken, address: sockaddr, headerBytes } = FAMILIES[ipVersion]
     const fd = libc.inside(netns, () => libc.openSocket(family, SOCK_RAW, protocol))
     libc.setsockopt(fd, unbroken.level, unbroken.name, u32(unbroken.value), 4)
     const handle = koffi.node.poll(fd, () => {
       for (;;) {
-        const from = Buffer.alloc(place.bytes)
+        const from = Buffer.alloc(sockaddr.bytes)
         const length = Number(
-          libc.recvfrom(fd, libc.receiveBuffer, libc.receiveBuffer.length, MSG_DONTWAIT, from, u32(place.bytes)),
+          libc.recvfrom(fd, libc.receiveBuffer, libc.receiveBuffer.length, MSG_DONTWAIT, from, u32(sockaddr.bytes)),
         )
         if (length <= 0) return
-        const sender = ipOfBytes(from.subarray(place.at, place.at + place.length))
-        const echo = readEcho(ip, libc.receiveBuffer.subarray(0, length), sender)
+        const sender = ipOfBytes(from.subarray(sockaddr.at, sockaddr.at + sockaddr.length))
+        const echo = readEcho(ipVersion, libc.receiveBuffer.subarray(0, length), sender)
         if (echo !== undefined) onEcho(echo)
       }
     })
     return {
       ask: (address, { packetBytes, ...echo }) => {
-        const packet = echoRequest(ip, echo, packetBytes - headerBytes)
-        const to = Buffer.alloc(place.bytes)
+        const packet = echoRequest(ipVersion, echo, packetBytes - headerBytes)
+        const to = Buffer.alloc(sockaddr.bytes)
         to.writeUInt16LE(family, 0)
-        to.set(ipBytes(address), place.at)
+        to.set(ipBytes(address), sockaddr.at)
         return Number(libc.sendto(fd, packet, packet.length, MSG_DONTWAIT, to, to.length)) === packet.length
       },
       [Symbol.dispose]: () => {
@@ -94,19 +94,19 @@ export class LinuxEchoes implements Echoes {
 }
 
 /** RFC 792 and 4443. The kernel adds the IPv6 checksum, which covers the source address. */
-function echoRequest(ip: Family, { id, sequence }: Pick<Echo, 'id' | 'sequence'>, bytes: number): Buffer {
+function echoRequest(ipVersion: Family, { id, sequence }: Pick<Echo, 'id' | 'sequence'>, bytes: number): Buffer {
   const packet = Buffer.alloc(Math.max(bytes, ICMP_HEADER_BYTES))
-  packet.writeUInt8(FAMILIES[ip].request, 0)
+  packet.writeUInt8(FAMILIES[ipVersion].request, 0)
   packet.writeUInt16BE(id, 4)
   packet.writeUInt16BE(sequence, 6)
-  if (ip === 4) packet.writeUInt16BE(checksum(packet), 2)
+  if (ipVersion === 4) packet.writeUInt16BE(checksum(packet), 2)
   return packet
 }
 
 /** Raw sockets receive IPv4 packets with the IP header, IPv6 packets without. */
-function readEcho(ip: Family, packet: Buffer, from: string): Echo | undefined {
-  const { request, answer } = FAMILIES[ip]
-  const start = ip === 4 ? ((packet[0] ?? 0) & 0xf) * 4 : 0
+function readEcho(ipVersion: Family, packet: Buffer, from: string): Echo | undefined {
+  const { request, answer } = FAMILIES[ipVersion]
+  const start = ipVersion === 4 ? ((packet[0] ?? 0) & 0xf) * 4 : 0
   const type = packet[start]
   if (packet.length < start + ICMP_HEADER_BYTES || (type !== request && type !== answer)) return undefined
   return {

@@ -28,7 +28,7 @@ const LAYOUTS = {
 } as const
 type Layout = (typeof LAYOUTS)[4 | 6]
 /** Set if the rule matches only fragments (IPv4) or only one protocol (IPv6). */
-const OTHER_FLAG = 1
+const CONDITION_FLAG = 1
 const INVERTED = { from: 1, to: 2 }
 /** Verdicts of the standard target: -1 - NF_DROP, -1 - NF_ACCEPT, XT_RETURN. */
 const VERDICTS = new Map<number, LegacyRule['verdict']>([
@@ -50,7 +50,7 @@ export class LinuxLegacyTables implements LegacyTables {
   filter(family: 4 | 6): LegacyFilter | undefined {
     const layout = LAYOUTS[family]
     // A query for a missing table would create it.
-    if (!namesOf(layout.names).includes('filter')) return undefined
+    if (!readTableNames(layout.names).includes('filter')) return undefined
     const fd = this.#libc.openSocket(layout.family, SOCK_RAW, IPPROTO_RAW)
     try {
       const info = this.#get(fd, layout.level, GET_INFO, INFO_BYTES)
@@ -75,7 +75,7 @@ export class LinuxLegacyTables implements LegacyTables {
 }
 
 /** The file exists only with kernel support, and only root can read it. */
-function namesOf(path: string): readonly string[] {
+function readTableNames(path: string): readonly string[] {
   try {
     return readFileSync(path, 'utf8').split('\n')
   } catch {
@@ -123,7 +123,7 @@ function ruleOf(entry: Buffer, layout: Layout, indexByOffset: ReadonlyMap<number
       targetAt > bytes ||
       entry.subarray(0, interfaces).some(byte => byte !== 0) ||
       entry.subarray(afterInterfaces, flags).some(byte => byte !== 0) ||
-      (entry.readUInt8(flags) & OTHER_FLAG) !== 0,
+      (entry.readUInt8(flags) & CONDITION_FLAG) !== 0,
     verdict: verdictOf(entry.subarray(targetAt), indexByOffset),
   }
 }

@@ -10,7 +10,7 @@ import {
   familyRequest,
   GENL_ID_CTRL,
   readPeers,
-  setDevice,
+  setDeviceMessages,
   wireGuardFamily,
 } from './wireguard-messages.ts'
 import {
@@ -36,7 +36,7 @@ export class LinuxWireGuard implements WireGuard {
   readonly #libc: NetworkLibc
   readonly #links: Links
   #cachedKernelSupport: boolean | undefined
-  #family: number | undefined
+  #netlinkFamily: number | undefined
 
   constructor(libc: NetworkLibc, links: Links) {
     this.#libc = libc
@@ -62,8 +62,8 @@ export class LinuxWireGuard implements WireGuard {
 
   async configure(netns: NetnsPath, name: string, settings: WireGuardSettings): Promise<void> {
     if (isUserspaceDevice(name)) return await configureProgram(name, settings)
-    this.#inside(netns, (socket, family) => {
-      for (const parts of setDevice(name, settings)) {
+    this.#withSocketIn(netns, (socket, family) => {
+      for (const parts of setDeviceMessages(name, settings)) {
         const errno = socket.request(family, 0, ...parts)
         if (errnoName(errno) === 'EADDRINUSE') throw portTaken(settings.listenPort)
         if (errno !== 0) throw netlinkFailure(`configure ${name}`, errno)
@@ -73,7 +73,7 @@ export class LinuxWireGuard implements WireGuard {
 
   async peers(netns: NetnsPath, name: string): Promise<readonly WireGuardPeer[]> {
     if (isUserspaceDevice(name)) return await programPeers(name)
-    return this.#inside(netns, (socket, family) => readPeers(socket.dump(family, ...deviceRequest(name))))
+    return this.#withSocketIn(netns, (socket, family) => readPeers(socket.dump(family, ...deviceRequest(name))))
   }
 
   async remove(netns: NetnsPath, name: string): Promise<void> {
@@ -93,14 +93,14 @@ export class LinuxWireGuard implements WireGuard {
     }
   }
 
-  #inside<T>(netns: NetnsPath, work: (socket: NetlinkSocket, family: number) => T): T {
+  #withSocketIn<T>(netns: NetnsPath, work: (socket: NetlinkSocket, family: number) => T): T {
     return this.#libc.inside(netns, () => {
       const socket = new NetlinkSocket(this.#libc, NETLINK_GENERIC)
       try {
-        this.#family ??= wireGuardFamily(socket.dump(GENL_ID_CTRL, familyRequest()))
-        if (this.#family === undefined)
+        this.#netlinkFamily ??= wireGuardFamily(socket.dump(GENL_ID_CTRL, familyRequest()))
+        if (this.#netlinkFamily === undefined)
           throw new ShoalError('failed-precondition', 'wireguard-missing', 'the kernel has no WireGuard any more')
-        return work(socket, this.#family)
+        return work(socket, this.#netlinkFamily)
       } finally {
         socket.close()
       }

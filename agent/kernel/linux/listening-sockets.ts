@@ -9,7 +9,7 @@ const IS_LISTENING = '00010000'
  * @param older listening descriptors of earlier sockets at the same path
  */
 export function listenerAt(path: string, older: readonly number[] = []): number | undefined {
-  return descriptorsOf('self', listenersAt(path)).find(fd => !older.includes(fd))
+  return descriptorsOf('self', listeningInodesAt(path)).find(fd => !older.includes(fd))
 }
 
 /**
@@ -19,7 +19,7 @@ export function listenerAt(path: string, older: readonly number[] = []): number 
  * @returns new descriptors, owned by the caller
  */
 export function takeListeners(path: string, holder: string): readonly number[] {
-  const inodes = listenersAt(path)
+  const inodes = listeningInodesAt(path)
   if (inodes.size === 0) return []
   const found = new Map<string, { readonly pid: number; readonly fd: number }>()
   for (const pid of readdirSync('/proc')
@@ -31,16 +31,16 @@ export function takeListeners(path: string, holder: string): readonly number[] {
     }
   const libc = loadLibc()
   return [...found.values()].flatMap(({ pid, fd }) => {
-    const process = libc.pidfdOpen(pid, 0)
-    if (process < 0) return []
-    const taken = libc.pidfdGetfd(process, fd, 0)
-    closeSync(process)
+    const pidfd = libc.pidfdOpen(pid, 0)
+    if (pidfd < 0) return []
+    const taken = libc.pidfdGetfd(pidfd, fd, 0)
+    closeSync(pidfd)
     return taken < 0 ? [] : [taken]
   })
 }
 
 /** The sockets that listen at the path, named as in /proc/PID/fd: "socket:[inode]". */
-function listenersAt(path: string): ReadonlySet<string> {
+function listeningInodesAt(path: string): ReadonlySet<string> {
   const rows = readFileSync('/proc/net/unix', 'utf8')
     .split('\n')
     .map(line => line.split(/\s+/))

@@ -15,7 +15,7 @@ const NFTA_GEN_PROC_PID = 2
 const NFGENMSG_BYTES = 4
 
 /** Calls back when another process changes rules in the calling thread's namespace. */
-export function watchRules(libc: NetworkLibc, changed: () => void): Disposable {
+export function watchRules(libc: NetworkLibc, onChange: () => void): Disposable {
   const fd = libc.openSocket(AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER)
   // struct sockaddr_nl
   const address = Buffer.concat([u16(AF_NETLINK), u16(0), u32(0), u32(1 << (NFNLGRP_NFTABLES - 1))])
@@ -25,7 +25,7 @@ export function watchRules(libc: NetworkLibc, changed: () => void): Disposable {
     throw new ShoalError('internal', 'socket-failed', `the kernel does not report changes of nftables rules: ${reason}`)
   }
   const handle = koffi.node.poll(fd, () => {
-    if (isChangedByOthers(libc, fd)) changed()
+    if (isChangedByOthers(libc, fd)) onChange()
   })
   handle.unref()
   return {

@@ -18,8 +18,8 @@ const TYPEOF_KIND = 0
 const CONCATENATION = 13
 
 const CRASHES = ['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL']
-const PROBE_MS = 120_000
-const NAMED_MAX = 3
+const PROBE_TIMEOUT_MS = 120_000
+const SETS_IN_ERROR_MAX = 3
 /** NFT_CTX_OUTPUT_TERSE: without the elements of sets. */
 const TERSE = 1 << 11
 /** Reads all sets as the daemon would. Its argument is the URL of koffi. */
@@ -43,7 +43,7 @@ interface DescribedSet {
  */
 export class ForeignSets {
   readonly #libc: NetworkLibc
-  readonly #readable = new Set([CONCATENATION])
+  readonly #readableKinds = new Set([CONCATENATION])
   /** Combinations of kinds on which the probe has crashed. */
   readonly #fatal = new Set<string>()
 
@@ -53,25 +53,25 @@ export class ForeignSets {
 
   /** @throws `nft-incompatible` (failed-precondition), `nft-failed` (internal) */
   async check(netns: NetnsPath): Promise<void> {
-    const untried = this.#untried(netns)
+    const untried = this.#unprobedSets(netns)
     if (untried.length === 0) return
     const kinds = [...new Set(untried.map(({ kind }) => kind))].sort().join()
-    if (this.#fatal.has(kinds) || (await this.#crashes(netns))) {
+    if (this.#fatal.has(kinds) || (await this.#probeCrashes(netns))) {
       this.#fatal.add(kinds)
       throw incompatible([...new Set(untried.map(({ name }) => name))])
     }
     // Only sets that were there before and after the probe have been read by it.
-    const left = new Set(this.#untried(netns).map(({ kind }) => kind))
-    for (const { kind } of untried) if (left.has(kind)) this.#readable.add(kind)
+    const left = new Set(this.#unprobedSets(netns).map(({ kind }) => kind))
+    for (const { kind } of untried) if (left.has(kind)) this.#readableKinds.add(kind)
     await this.check(netns)
   }
 
-  #untried(netns: NetnsPath): readonly DescribedSet[] {
+  #unprobedSets(netns: NetnsPath): readonly DescribedSet[] {
     let socket: NetlinkSocket | undefined
     try {
       socket = this.#libc.inside(netns, () => new NetlinkSocket(this.#libc, NETLINK_NETFILTER))
       const sets = socket.dump(GET_SETS, Buffer.alloc(NFGENMSG_BYTES))
-      return sets.flatMap(describe).filter(({ kind }) => !this.#readable.has(kind))
+      return sets.flatMap(describe).filter(({ kind }) => !this.#readableKinds.has(kind))
     } catch {
       // No nftables, or no such namespace: the nftables call that follows this check reports the error.
       return []
@@ -80,11 +80,11 @@ export class ForeignSets {
     }
   }
 
-  async #crashes(netns: NetnsPath): Promise<boolean> {
+  async #probeCrashes(netns: NetnsPath): Promise<boolean> {
     const args = ['--input-type=module', '--eval', PROBE, import.meta.resolve('koffi')]
     const failed = (reason: string): ShoalError =>
       new ShoalError('internal', 'nft-failed', `libnftables could not be tried: ${reason}`)
-    const signal = AbortSignal.timeout(PROBE_MS)
+    const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
     const { status, endedBy, stderr } = await this.#libc
       .inside(netns, () => runProgram([process.execPath, ...args], { signal }))
       .catch((error: unknown) => {
@@ -115,12 +115,13 @@ function parseUserData(bytes: Buffer = Buffer.alloc(0)): ReadonlyMap<number, Buf
 }
 
 function incompatible(sets: readonly string[]): ShoalError {
-  const more = sets.length > NAMED_MAX ? ` and ${sets.length - NAMED_MAX} more` : ''
+  const more = sets.length > SETS_IN_ERROR_MAX ? ` and ${sets.length - SETS_IN_ERROR_MAX} more` : ''
   return new ShoalError(
     'failed-precondition',
     'nft-incompatible',
     `firewall rules cannot be changed: this host's libnftables crashes on sets that a newer nft has made, perhaps ` +
-      `in a container (${sets.slice(0, NAMED_MAX).join(', ')}${more}); delete them with the nft that made them, or ` +
+      `in a container (${sets.slice(0, SETS_IN_ERROR_MAX).join(', ')}${more}); ` +
+      `delete them with the nft that made them, or ` +
       'install libnftables 1.1.2 or later and restart the daemon',
   )
 }

@@ -59,7 +59,7 @@ function referencesOff(
   attributes: Pick<KernelMounts, 'attribute' | 'setAttribute'>,
   parameters: string,
 ): readonly string[] {
-  const on = REFERENCES.filter(name => isOn(join(parameters, name), parameters))
+  const on = REFERENCES.filter(name => mayBeOnByDefault(join(parameters, name), parameters))
   const mayRefer = (directory: string): boolean =>
     attributes.attribute(directory, IMPURE)?.toString() === 'y' &&
     attributes.attribute(directory, COMPLETE) === undefined
@@ -69,7 +69,7 @@ function referencesOff(
 }
 
 /** Before the first mount the module may not be loaded, and its defaults are unknown. */
-function isOn(parameter: string, parameters: string): boolean {
+function mayBeOnByDefault(parameter: string, parameters: string): boolean {
   if (!existsSync(parameters)) return true
   return existsSync(parameter) && readFileSync(parameter, 'utf8').startsWith('Y')
 }

@@ -23,9 +23,13 @@ export class TimedMounts {
     fields: readonly [source: string, type: string, data: string],
     target: string,
     flags: number,
-    ms: number,
+    timeoutMs: number,
   ): Promise<CallResult> {
-    return this.#call(ms, ['mount', target, String(flags)], fields.map(field => `${field.split('\0')[0]}\0`).join(''))
+    return this.#call(
+      timeoutMs,
+      ['mount', target, String(flags)],
+      fields.map(field => `${field.split('\0')[0]}\0`).join(''),
+    )
   }
   unmount(target: string, timeoutMs: number): Promise<CallResult> {
     return this.#call(timeoutMs, ['unmount', target])

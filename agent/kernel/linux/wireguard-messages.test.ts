@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { attribute, nested, parseAttributes, text, u16 } from './netlink-message.ts'
-import { readPeers, setDevice, wireGuardFamily } from './wireguard-messages.ts'
+import { readPeers, setDeviceMessages, wireGuardFamily } from './wireguard-messages.ts'
 
 const KEY = Buffer.alloc(32, 7)
 
@@ -19,8 +19,8 @@ test('many peers are split into several messages, and only the first has the pri
     address: '7.7.7.7',
     keepaliveSeconds: 25,
   }))
-  const messages = setDevice('wg0', { privateKey: KEY.toString('base64'), listenPort: 4788, peers }).map(parts =>
-    parseAttributes(Buffer.concat(parts).subarray(4)),
+  const messages = setDeviceMessages('wg0', { privateKey: KEY.toString('base64'), listenPort: 4788, peers }).map(
+    parts => parseAttributes(Buffer.concat(parts).subarray(4)),
   )
   assert.deepEqual(
     messages.map(message => [message.has(3), message.has(8)]),

@@ -31,20 +31,20 @@ export function wireGuardFamily(answers: readonly Buffer[]): number | undefined 
 }
 
 /** Messages that configure a device, to send in order. */
-export function setDevice(name: string, settings: WireGuardSettings): readonly (readonly Buffer[])[] {
+export function setDeviceMessages(name: string, settings: WireGuardSettings): readonly (readonly Buffer[])[] {
   const { privateKey, listenPort, peers } = settings
-  const own = [
+  const deviceAttributes = [
     ...(privateKey === undefined ? [] : [attribute(DEVICE.privateKey, Buffer.from(privateKey, 'base64'))]),
     ...(listenPort === undefined ? [] : [attribute(DEVICE.listenPort, u16(listenPort))]),
   ]
   const messages: (readonly Buffer[])[] = []
   for (let at = 0; at === 0 || at < peers.length; at += PEERS_PER_MESSAGE) {
-    const some = peers.slice(at, at + PEERS_PER_MESSAGE).map(peer => nested(0, ...peerAttributes(peer)))
+    const peerBatch = peers.slice(at, at + PEERS_PER_MESSAGE).map(peer => nested(0, ...peerAttributes(peer)))
     messages.push([
       header(SET_DEVICE),
       attribute(DEVICE.name, text(name)),
-      ...(at === 0 ? own : []),
-      ...(some.length === 0 ? [] : [nested(DEVICE.peers, ...some)]),
+      ...(at === 0 ? deviceAttributes : []),
+      ...(peerBatch.length === 0 ? [] : [nested(DEVICE.peers, ...peerBatch)]),
     ])
   }
   return messages

@@ -8,8 +8,8 @@ import type { PeerSettings, WireGuardPeer, WireGuardSettings } from '../wireguar
 const PROGRAM = '/usr/bin/wireguard-go'
 const TUN = '/dev/net/tun'
 const SOCKETS = '/var/run/wireguard'
-const START_MS = 5_000
-const ANSWER_MS = 5_000
+const START_TIMEOUT_MS = 5_000
+const RESPONSE_TIMEOUT_MS = 5_000
 const EADDRINUSE = 98
 
 /**
@@ -34,7 +34,7 @@ const socketOf = (name: string): string => `${SOCKETS}/${name}.sock`
 export async function startWireGuardProgram(name: string): Promise<void> {
   // A killed process leaves its socket.
   rmSync(socketOf(name), { force: true })
-  const signal = AbortSignal.timeout(START_MS)
+  const signal = AbortSignal.timeout(START_TIMEOUT_MS)
   const failure = await runProgram([PROGRAM, name], {
     stdio: 'ignore',
     environment: { LOG_LEVEL: 'error' },
@@ -101,7 +101,7 @@ async function sendCommand(name: string, lines: readonly string[]): Promise<stri
       reject(new ShoalError('internal', 'wireguard-failed', `wireguard-go for ${name}: ${why}`))
     }
     const socket = connect(socketOf(name), () => socket.write(`${lines.join('\n')}\n\n`))
-    socket.setEncoding('utf8').setTimeout(ANSWER_MS, () => fail('no answer'))
+    socket.setEncoding('utf8').setTimeout(RESPONSE_TIMEOUT_MS, () => fail('no answer'))
     socket.on('error', error => fail(error.message))
     socket.on('close', () => fail('it ended'))
     socket.on('data', (text: string) => {

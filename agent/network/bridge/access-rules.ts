@@ -5,7 +5,7 @@ import type { ClusterPorts, HostRules, IngressPort, LinkedPort } from './firewal
 type Family = 4 | 6
 
 /** A port that only some sources may reach. */
-interface Restricted {
+interface RestrictedPort {
   readonly protocol: string
   readonly port: number
   /** Empty or a wildcard: any address of the host. */
@@ -24,7 +24,7 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
   const proxies = rules.ingress.flatMap(({ isProxy, address }) => (isProxy === true ? address : []))
   return families
     .flatMap(family => {
-      const table = `${ipOf(family)} shoal`
+      const table = `${ipKeyword(family)} shoal`
       // A chain costs every packet some time, so it exists only while it has something to drop.
       const chain = (name: string, hook: string, first: readonly string[], drops: readonly string[]): string[] => {
         const add = `add chain ${table} ${name} { type filter hook ${hook}; }`
@@ -47,7 +47,7 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
         ...chain(
           'cluster_sources',
           'input priority 0',
-          [`${ipOf(family)} saddr @nodes accept`, ...ALWAYS_ACCEPTED],
+          [`${ipKeyword(family)} saddr @nodes accept`, ...ALWAYS_ACCEPTED],
           cluster.incoming,
         ),
         `flush chain ${table} to_nodes`,
@@ -94,7 +94,7 @@ export function bypassingPorts({ ingress, ports, userFamilies = [] }: HostRules)
 }
 
 /** A container's port is also restricted at the container's address, which clients may reach by direct routing. */
-function restrictedPorts({ ports, ingress }: HostRules): readonly Restricted[] {
+function restrictedPorts({ ports, ingress }: HostRules): readonly RestrictedPort[] {
   return [
     ...ingress.flatMap(({ protocol, port, hostIp, sources }) =>
       sources === undefined ? [] : [{ protocol, port, address: hostIp, sources }],
@@ -111,8 +111,8 @@ function restrictedPorts({ ports, ingress }: HostRules): readonly Restricted[] {
 }
 
 /** One rule for all ports with the same sources. The rules run before DNAT, so they also cover relayed connections. */
-function sourceRules(ports: readonly Restricted[], family: Family): readonly string[] {
-  const ip = ipOf(family)
+function sourceRules(ports: readonly RestrictedPort[], family: Family): readonly string[] {
+  const ip = ipKeyword(family)
   const byCondition = new Map<string, number[]>()
   for (const { protocol, port, address, sources } of ports) {
     if (address !== '' && familyOf(address) !== family) continue
@@ -139,7 +139,7 @@ function clusterRules(
   const ports = (['udp', 'tcp'] as const).flatMap(protocol =>
     cluster === undefined || cluster[protocol].length === 0 ? [] : [`${protocol} dport ${setOf(cluster[protocol])}`],
   )
-  const ip = ipOf(family)
+  const ip = ipKeyword(family)
   return {
     incoming: ports.map(port => `${port} meta mark != ${JOINING_MARK} drop`),
     outgoing: ports.map(port => `${port} iifname @bridges ${ip} saddr != @nodes drop`),
@@ -153,8 +153,8 @@ function relayRules(rules: HostRules, family: Family): readonly string[] {
 
 /** Condition for all other senders, with a final space. Empty if no source has this family. */
 function notFrom(sources: readonly string[], family: Family): string {
-  const own = ofFamily(sources, family)
-  return own.length === 0 ? '' : `${ipOf(family)} saddr != ${setOf(own)} `
+  const familySources = ofFamily(sources, family)
+  return familySources.length === 0 ? '' : `${ipKeyword(family)} saddr != ${setOf(familySources)} `
 }
 
 /** The family's addresses and subnets, as nftables reads them. */
@@ -175,6 +175,6 @@ function setOf(elements: readonly (string | number)[]): string {
   return `{ ${[...new Set(elements)].join(', ')} }`
 }
 
-function ipOf(family: Family): string {
+function ipKeyword(family: Family): string {
   return family === 4 ? 'ip' : 'ip6'
 }

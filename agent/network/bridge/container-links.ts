@@ -15,7 +15,7 @@ export function linksOf(container: NetworkedContainer, all: readonly SandboxReco
   return container.links.flatMap(link => {
     const [ref = '', alias = ref] = link.replace(/^\//, '').split(':')
     const record = all.find(each => each.container.name === ref) ?? all.find(each => each.container.id.startsWith(ref))
-    const endpoint = record === undefined ? undefined : onDefaultBridge(record)
+    const endpoint = record === undefined ? undefined : defaultBridgeEndpoint(record)
     return record === undefined || endpoint === undefined ? [] : [{ alias, target: record.container, endpoint }]
   })
 }
@@ -23,10 +23,10 @@ export function linksOf(container: NetworkedContainer, all: readonly SandboxReco
 /** The ports that links open on a default bridge without icc: those that the linked containers expose. */
 export function linkedPorts(all: readonly SandboxRecord[]): readonly LinkedPort[] {
   return all.flatMap(record => {
-    const own = onDefaultBridge(record)
-    if (own === undefined) return []
+    const sourceEndpoint = defaultBridgeEndpoint(record)
+    if (sourceEndpoint === undefined) return []
     return linksOf(record.container, all).flatMap(({ target, endpoint }) =>
-      addressesIn(own).flatMap(from =>
+      addressesIn(sourceEndpoint).flatMap(from =>
         addressesIn(endpoint)
           .filter(to => familyOf(to) === familyOf(from))
           .flatMap(to => exposedPorts(target).map(port => ({ from, to, ...port }))),
@@ -35,7 +35,7 @@ export function linkedPorts(all: readonly SandboxRecord[]): readonly LinkedPort[
   })
 }
 
-function onDefaultBridge({ endpoints }: SandboxRecord): EndpointRecord | undefined {
+function defaultBridgeEndpoint({ endpoints }: SandboxRecord): EndpointRecord | undefined {
   return endpoints.find(({ networkName }) => networkName === 'bridge')
 }
 

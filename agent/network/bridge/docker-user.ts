@@ -1,7 +1,7 @@
 import { messageOf } from '../../../src/base/errors.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { NftChain, NftRule } from '../../kernel/nft.ts'
-import { interfacesOf, isEmptyRule, targetOf, USER_CHAIN } from './forward-chains.ts'
+import { interfacesOf, isUnconditionalReturn, targetOf, USER_CHAIN } from './forward-chains.ts'
 
 type Family = 4 | 6
 
@@ -58,8 +58,8 @@ export class DockerUserChain {
     for (const family of this.#families) {
       try {
         const all = await this.#rulesOf(family, chains)
-        rules.push(...all.filter(rule => rule.chain === USER_CHAIN && !isEmptyRule(rule)))
-        if (!all.some(isJump)) await this.#kernel.nft.run(undefined, jumpCommands(family))
+        rules.push(...all.filter(rule => rule.chain === USER_CHAIN && !isUnconditionalReturn(rule)))
+        if (!all.some(isJumpToUserChain)) await this.#kernel.nft.run(undefined, jumpCommands(family))
       } catch (error) {
         failures.push(messageOf(error))
       }
@@ -75,7 +75,7 @@ export class DockerUserChain {
       const isOurs = ({ name, policy }: NftChain): boolean =>
         ['FORWARD', USER_CHAIN].includes(name) && policy !== 'drop'
       if (all.length !== 2 || !all.every(isOurs)) continue
-      if ((await this.#rulesOf(family, chains)).every(isJump))
+      if ((await this.#rulesOf(family, chains)).every(isJumpToUserChain))
         await this.#kernel.nft.run(undefined, `delete table ${tableOf(family)}\n`)
     }
   }
@@ -98,7 +98,7 @@ insert rule ${table} FORWARD counter jump ${USER_CHAIN}
 `
 }
 
-function isJump(rule: NftRule): boolean {
+function isJumpToUserChain(rule: NftRule): boolean {
   return rule.chain === 'FORWARD' && targetOf(rule) === USER_CHAIN
 }
 

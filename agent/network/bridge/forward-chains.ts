@@ -29,7 +29,7 @@ export interface ForwardChain {
   /** Handles of rules that jump to OWN_CHAIN. */
   readonly ownRules: readonly number[]
   /** The jump to OWN_CHAIN is the last rule before the drop. */
-  readonly isInPlace: boolean
+  readonly isJumpInPlace: boolean
 }
 
 /** Verdict for a packet that matches no conditional rule; `by` is the rule that decides. */
@@ -74,15 +74,15 @@ export function isForwardHook({ hook, type }: NftChain): boolean {
 
 function describe(chain: NftChain, rules: ReadonlyMap<string, readonly NftRule[]>): ForwardChain {
   const all = rules.get(chain.name) ?? []
-  const own = all.filter(rule => targetOf(rule) === OWN_CHAIN)
+  const ownJumps = all.filter(rule => targetOf(rule) === OWN_CHAIN)
   const { outcome, by } = defaultVerdictOf(chain.name, rules, 0)
   const end = by === undefined ? all.length : all.indexOf(by)
   return {
     name: chain.name,
     isDropping: outcome === 'dropped' || (outcome === 'undecided' && chain.policy === 'drop'),
     ...(by === undefined ? {} : { dropsBy: by.handle }),
-    ownRules: own.map(rule => rule.handle),
-    isInPlace: own.length === 1 && all.indexOf(own[0] as NftRule) === end - 1,
+    ownRules: ownJumps.map(rule => rule.handle),
+    isJumpInPlace: ownJumps.length === 1 && all.indexOf(ownJumps[0] as NftRule) === end - 1,
   }
 }
 
@@ -119,7 +119,7 @@ function verdictOf(rule: NftRule): Verdict | undefined {
 }
 
 /** dockerd puts such a rule at the end of USER_CHAIN. */
-export function isEmptyRule(rule: NftRule): boolean {
+export function isUnconditionalReturn(rule: NftRule): boolean {
   return verdictOf(rule) === 'return'
 }
 

@@ -17,7 +17,7 @@ export class HostForwarding {
   readonly #kernel: NetworkKernel
   readonly #files: RecordFiles<ForwardingRecord>
   readonly isAllowed: boolean
-  readonly #isClosing: boolean
+  readonly #forwardsOnlyContainers: boolean
   readonly #records: Map<string, ForwardingRecord>
 
   /**
@@ -35,7 +35,7 @@ export class HostForwarding {
     this.#kernel = kernel
     this.#files = options.files
     this.isAllowed = options.isAllowed
-    this.#isClosing = options.isClosing
+    this.#forwardsOnlyContainers = options.isClosing
     this.#records = options.files.load()
   }
 
@@ -45,7 +45,7 @@ export class HostForwarding {
 
   /** `idleBridges` if the host must forward only containers' packets; otherwise undefined. */
   closedWith(family: 4 | 6): readonly string[] | undefined {
-    return this.#isClosing && this.isAllowed ? this.#records.get(String(family))?.idleBridges : undefined
+    return this.#forwardsOnlyContainers && this.isAllowed ? this.#records.get(String(family))?.idleBridges : undefined
   }
 
   /**
@@ -53,25 +53,25 @@ export class HostForwarding {
    * @param wasOn forwarding was on until just now, so other engines may be using their bridges
    * @returns whether closedWith() has changed
    */
-  prepare(family: 4 | 6, ours: readonly string[], wasOn = false): boolean {
+  prepare(family: 4 | 6, ourBridges: readonly string[], wasOn = false): boolean {
     if (!this.isAllowed || !this.isOff(family)) return false
     if (wasOn && this.#records.has(String(family))) return false
     const record = {
       idleBridges: this.#kernel.links
         .list(undefined)
-        .filter(({ kind, name }) => kind === 'bridge' && !wasOn && !ours.includes(name))
+        .filter(({ kind, name }) => kind === 'bridge' && !wasOn && !ourBridges.includes(name))
         .map(({ name }) => name),
     }
     this.#files.write(String(family), record)
     this.#records.set(String(family), record)
-    return this.#isClosing
+    return this.#forwardsOnlyContainers
   }
 
   /** Disables forwarding again if turnOn() enabled it, unless another engine's bridges have appeared since. */
-  turnBack(ours: readonly string[]): void {
+  turnBack(ourBridges: readonly string[]): void {
     const bridges = this.#kernel.links
       .list(undefined)
-      .filter(({ kind, name }) => kind === 'bridge' && !ours.includes(name))
+      .filter(({ kind, name }) => kind === 'bridge' && !ourBridges.includes(name))
     for (const family of [4, 6] as const) {
       const record = this.#records.get(String(family))
       if (record === undefined || bridges.some(({ name }) => !record.idleBridges.includes(name))) continue

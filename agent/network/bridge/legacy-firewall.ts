@@ -17,17 +17,18 @@ export function legacyWarnings(
   return ([4, 6] as const).flatMap(family => {
     const filter = bridges[family].length === 0 ? undefined : tables.filter(family)
     if (filter === undefined) return []
-    const closed = bridges[family].filter(bridge => dropsForwarded(filter, bridge))
+    const blockedBridges = bridges[family].filter(bridge => dropsForwarded(filter, bridge))
     const command = COMMANDS[family]
     const dropping =
-      `WARNING: the chain FORWARD of ${command} drops what containers send and receive on ${closed.join(', ')}. ` +
-      `Accept it: for i in ${closed.join(' ')}; do ${command} -I FORWARD -i $i -j ACCEPT; ` +
+      `WARNING: the chain FORWARD of ${command} drops what containers send and receive on ` +
+      `${blockedBridges.join(', ')}. ` +
+      `Accept it: for i in ${blockedBridges.join(' ')}; do ${command} -I FORWARD -i $i -j ACCEPT; ` +
       `${command} -I FORWARD -o $i -j ACCEPT; done` +
       (filter.chains?.has(USER_CHAIN) === true ? `; ${command} -I FORWARD -j ${USER_CHAIN}` : '')
     const unused =
       `WARNING: the rules in the chain ${USER_CHAIN} of ${command} have no effect. ` +
       `Lead packets there at each boot: ${command} -I FORWARD -j ${USER_CHAIN}`
-    return [...(closed.length > 0 ? [dropping] : []), ...(hasUnusedRules(filter) ? [unused] : [])]
+    return [...(blockedBridges.length > 0 ? [dropping] : []), ...(hasUnusedRules(filter) ? [unused] : [])]
   })
 }
 
@@ -60,8 +61,8 @@ function evaluateChain(
   depth: number,
 ): 'accept' | 'drop' | 'return' {
   if (depth > DEPTH_MAX) return 'return'
-  for (const { from, to, hasOtherConditions: hasMore, verdict } of rules.slice(start)) {
-    if (hasMore || verdict === 'next' || !matches(from, packet.from) || !matches(to, packet.to)) continue
+  for (const { from, to, hasOtherConditions, verdict } of rules.slice(start)) {
+    if (hasOtherConditions || verdict === 'next' || !matches(from, packet.from) || !matches(to, packet.to)) continue
     if (typeof verdict !== 'number') return verdict
     const outcome = evaluateChain(rules, verdict, packet, depth + 1)
     if (outcome !== 'return') return outcome

@@ -72,10 +72,10 @@ test('the dropping rule or policy of a forward chain is found', () => {
 test('the jump to our chain comes right before the drop, and is not taken for a rule of others', () => {
   const own = jump('SHOAL-FORWARD')
   const rest = { 'SHOAL-FORWARD': [[{ accept: null }]] }
-  assert.equal(forwardOf(table({ forward: [[MATCH, DROP], [own], [DROP]], ...rest })).isInPlace, true)
-  assert.equal(forwardOf(table({ forward: [[MATCH, DROP], [own]], ...rest }, 'drop')).isInPlace, true)
+  assert.equal(forwardOf(table({ forward: [[MATCH, DROP], [own], [DROP]], ...rest })).isJumpInPlace, true)
+  assert.equal(forwardOf(table({ forward: [[MATCH, DROP], [own]], ...rest }, 'drop')).isJumpInPlace, true)
   for (const forward of [[[own], [MATCH, DROP], [DROP]], [[DROP], [own]], [[own], [own], [DROP]], [[DROP]]])
-    assert.equal(forwardOf(table({ forward, ...rest })).isInPlace, false)
+    assert.equal(forwardOf(table({ forward, ...rest })).isJumpInPlace, false)
 })
 
 test('a firewall that cannot be changed causes a warning with the remedy', async () => {

@@ -26,9 +26,9 @@ export class OtherFirewalls {
   readonly #logger: Logger
   readonly #families: readonly Family[]
   /** Tables that contain OWN_CHAIN. */
-  #opened: readonly ForwardTable[] = []
+  #patchedTables: readonly ForwardTable[] = []
   /** Tables that need OWN_CHAIN but could not be changed. */
-  #closed: readonly ForwardTable[] = []
+  #blockingTables: readonly ForwardTable[] = []
   readonly #zone: FirewalldZone
   /** firewalld owns its table, and has the bridges in a zone. */
   #isZoned = false
@@ -44,7 +44,7 @@ export class OtherFirewalls {
 
   /** Warnings for `docker info`: tables that drop containers' packets, and how to fix them. */
   warnings(bridges: readonly string[]): readonly string[] {
-    return this.#closed.map(
+    return this.#blockingTables.map(
       table =>
         `WARNING: the firewall's table "${nameOf(table)}" drops what containers send and receive, and could not be ` +
         `changed. ${remedy(table, bridges)}`,
@@ -63,44 +63,48 @@ export class OtherFirewalls {
     bridges: readonly string[],
     options: { readonly isNew: boolean },
   ): Promise<void> {
-    const opened: ForwardTable[] = []
-    const closed: ForwardTable[] = []
+    const patchedTables: ForwardTable[] = []
+    const blockingTables: ForwardTable[] = []
     this.#bridges = bridges
     let isZoned = false
     for (const table of await this.#tables(chains)) {
-      const isOurs = bridges.length > 0 && this.#condition(table) !== undefined
-      const dropping = isOurs ? table.chains.filter(chain => chain.isDropping) : []
+      const affectsOurBridges = bridges.length > 0 && this.#familyCondition(table) !== undefined
+      const dropping = affectsOurBridges ? table.chains.filter(chain => chain.isDropping) : []
       const isUpToDate =
-        dropping.length > 0 ? !options.isNew && dropping.every(chain => chain.isInPlace) : !table.hasOwnChain
+        dropping.length > 0 ? !options.isNew && dropping.every(chain => chain.isJumpInPlace) : !table.hasOwnChain
       let failure = isUpToDate ? undefined : await this.#run(this.#commands(table, dropping, bridges))
       if (table.name === FIREWALLD && (failure !== undefined || (this.#isZoned && bridges.length === 0))) {
         // firewall-cmd is too slow to run on each change, so a reload or restart of firewalld is detected from its
         // rules.
-        const isFilled = !options.isNew && bridges.every(name => table.interfaces.has(name))
-        failure = isFilled
+        const hasAllBridges = !options.isNew && bridges.every(name => table.interfaces.has(name))
+        failure = hasAllBridges
           ? undefined
           : await this.#zone.setInterfaces(() => this.#bridges).then(() => undefined, messageOf)
         isZoned = true
-      } else if (dropping.length > 0 && failure === undefined) opened.push(table)
-      if (dropping.length > 0 && failure !== undefined) closed.push(table)
+      } else if (dropping.length > 0 && failure === undefined) patchedTables.push(table)
+      if (dropping.length > 0 && failure !== undefined) blockingTables.push(table)
       if (failure !== undefined)
         this.#logger.warn('a table of another firewall could not be changed', { table: nameOf(table), failure })
     }
-    this.#opened = opened
-    this.#closed = closed
+    this.#patchedTables = patchedTables
+    this.#blockingTables = blockingTables
     this.#isZoned = isZoned
   }
 
   /** Adds a bridge. @returns false if the tables must be inspected again: the caller must then call open() */
   async add(bridge: string): Promise<boolean> {
     if (this.#isZoned) return false
-    return (await this.#run(this.#opened.map(table => this.#accept(table, [bridge])).join(''))) === undefined
+    return (
+      (await this.#run(this.#patchedTables.map(table => this.#acceptCommands(table, [bridge])).join(''))) === undefined
+    )
   }
 
   /** Removes all other bridges. Returns the same as add(). */
   async keep(bridges: readonly string[]): Promise<boolean> {
     if (this.#isZoned) return false
-    return (await this.#run(this.#opened.map(table => this.#fill(table, bridges)).join(''))) === undefined
+    return (
+      (await this.#run(this.#patchedTables.map(table => this.#refillCommands(table, bridges)).join(''))) === undefined
+    )
   }
 
   async #tables(chains: readonly NftChain[]): Promise<readonly ForwardTable[]> {
@@ -122,7 +126,7 @@ export class OtherFirewalls {
   }
 
   /** Condition that selects the managed address families in a table; undefined if there are none. */
-  #condition({ family }: ForwardTable): string | undefined {
+  #familyCondition({ family }: ForwardTable): string | undefined {
     const own = (FAMILIES[family] ?? []).filter(each => this.#families.includes(each))
     if (own.length === 0) return undefined
     return family === 'inet' && own.length === 1 ? `meta nfproto ipv${own[0] ?? 4} ` : ''
@@ -132,7 +136,7 @@ export class OtherFirewalls {
   #commands(table: ForwardTable, dropping: readonly ForwardChain[], bridges: readonly string[]): string {
     const own = `chain ${nameOf(table)} ${OWN_CHAIN}\n`
     return [
-      ...(dropping.length > 0 ? [`add ${own}`, this.#fill(table, bridges)] : []),
+      ...(dropping.length > 0 ? [`add ${own}`, this.#refillCommands(table, bridges)] : []),
       ...table.chains.flatMap(chain =>
         chain.ownRules.map(handle => `delete rule ${nameOf(table)} ${chain.name} handle ${handle}\n`),
       ),
@@ -141,13 +145,13 @@ export class OtherFirewalls {
     ].join('')
   }
 
-  #fill(table: ForwardTable, bridges: readonly string[]): string {
-    return `flush chain ${nameOf(table)} ${OWN_CHAIN}\n${this.#accept(table, bridges)}`
+  #refillCommands(table: ForwardTable, bridges: readonly string[]): string {
+    return `flush chain ${nameOf(table)} ${OWN_CHAIN}\n${this.#acceptCommands(table, bridges)}`
   }
 
   /** Rules that accept the bridges. In iptables' tables they have a form that iptables can list. */
-  #accept(table: ForwardTable, bridges: readonly string[]): string {
-    const rule = `add rule ${nameOf(table)} ${OWN_CHAIN} ${this.#condition(table) ?? ''}`
+  #acceptCommands(table: ForwardTable, bridges: readonly string[]): string {
+    const rule = `add rule ${nameOf(table)} ${OWN_CHAIN} ${this.#familyCondition(table) ?? ''}`
     return bridges
       .flatMap(name => [
         `${rule}oifname "${name}" counter accept\n`,

@@ -16,7 +16,7 @@ const LONG_ANSWERS_MAX = 20
 /** The largest UDP response that every client accepts. */
 const DATAGRAM_BYTES_MAX = 512
 const CONNECTIONS_MAX = 64
-const CONNECTION_MS = 10_000
+const CONNECTION_LIFETIME_MS = 10_000
 const QUERIES_OF_CONNECTION_MAX = 32
 /** Interval of the search for new addresses, and for ports that have become free. */
 const RETRY_MS = 2_000
@@ -75,7 +75,7 @@ export class ChallengeServer implements Disposable {
       connection.on('close', () => connections.delete(connection))
       this.#serveConnection(connection)
     })
-    const isOpen = (): boolean => this.#listeners.get(address) === close
+    const isCurrentListener = (): boolean => this.#listeners.get(address) === close
     const close = (): void => {
       this.#listeners.delete(address)
       udp.close()
@@ -83,25 +83,25 @@ export class ChallengeServer implements Disposable {
       for (const connection of connections) connection.destroy()
     }
     const fail = (error: Error): void => {
-      if (!isOpen()) return
+      if (!isCurrentListener()) return
       this.#faults.set(address, `cannot answer DNS-01 challenges on port ${port} of ${address}: ${messageOf(error)}`)
       close()
     }
     this.#listeners.set(address, close)
     tcp.maxConnections = CONNECTIONS_MAX
     tcp.on('error', fail)
-    tcp.on('listening', () => (isOpen() ? this.#faults.delete(address) : tcp.close()))
+    tcp.on('listening', () => (isCurrentListener() ? this.#faults.delete(address) : tcp.close()))
     udp.on('error', fail)
     udp.on('message', (bytes, peer) => {
       const answer = this.#answer(bytes, 'udp')
       // Ignore send errors and port 0: the source may be spoofed.
       if (answer !== undefined && peer.port !== 0) udp.send(answer, peer.port, peer.address, () => {})
     })
-    udp.bind(port, address, () => isOpen() && tcp.listen(port, address))
+    udp.bind(port, address, () => isCurrentListener() && tcp.listen(port, address))
   }
 
   #serveConnection(connection: Socket): void {
-    const timer = this.#options.clock.after(CONNECTION_MS, () => connection.destroy())
+    const timer = this.#options.clock.after(CONNECTION_LIFETIME_MS, () => connection.destroy())
     let received: Buffer = Buffer.alloc(0)
     let queries = 0
     connection.on('error', () => connection.destroy())
@@ -123,7 +123,7 @@ export class ChallengeServer implements Disposable {
     try {
       const answer = challengeAnswer(query, this.#zones)
       if (protocol === 'tcp' || answer.length <= bytes.length) return answer
-      if (answer.length <= DATAGRAM_BYTES_MAX && this.#maySendLong()) return answer
+      if (answer.length <= DATAGRAM_BYTES_MAX && this.#takeLongAnswerBudget()) return answer
       const short = truncatedAnswer(query)
       return short.length <= bytes.length ? short : undefined
     } catch {
@@ -131,7 +131,7 @@ export class ChallengeServer implements Disposable {
     }
   }
 
-  #maySendLong(): boolean {
+  #takeLongAnswerBudget(): boolean {
     const second = Math.floor(this.#options.clock.monotonicMs() / 1_000)
     if (this.#budget.second !== second) this.#budget = { second, used: 0 }
     return ++this.#budget.used <= LONG_ANSWERS_MAX

@@ -58,10 +58,10 @@ export class ContainerResolvers implements AsyncDisposable {
   }
 
   /** @param mayHaveOldRules an earlier daemon's rules may still be in the namespace */
-  async open(record: SandboxRecord, isAgain: boolean): Promise<void> {
+  async open(record: SandboxRecord, mayHaveOldRules: boolean): Promise<void> {
     if (!this.isNeeded(record) || this.#deps.dns.isOpen(record.netnsPath)) return
     const view = { names: this.#names.of(record.container.id), upstreams: () => this.#upstreams(record) }
-    await this.#deps.dns.open(record.netnsPath, view, isAgain)
+    await this.#deps.dns.open(record.netnsPath, view, mayHaveOldRules)
   }
 
   close(record: SandboxRecord): void {

@@ -13,7 +13,7 @@ export class GroupNames {
   readonly #groups = new Map<string, OverlayService[]>()
   /** Services of this host's containers, by address. */
   readonly #clients = new Map<string, OverlayService>()
-  readonly #hosts = new Map<string, OverlayEndpoint[]>()
+  readonly #endpointsByHostname = new Map<string, OverlayEndpoint[]>()
 
   constructor(table: OverlayTable, localAddresses: ReadonlySet<string>) {
     this.#table = table
@@ -26,9 +26,9 @@ export class GroupNames {
     }
     for (const endpoint of table.endpoints) {
       const hostname = lower(endpoint.hostname)
-      const namesakes = this.#hosts.get(hostname ?? '')
+      const namesakes = this.#endpointsByHostname.get(hostname ?? '')
       if (namesakes !== undefined) namesakes.push(endpoint)
-      else if (hostname !== undefined) this.#hosts.set(hostname, [endpoint])
+      else if (hostname !== undefined) this.#endpointsByHostname.set(hostname, [endpoint])
       const local = addressesIn(endpoint).filter(address => localAddresses.has(address))
       const service = local.length === 0 ? undefined : byId.get(endpoint.serviceId)
       if (service?.group !== undefined) for (const address of local) this.#clients.set(address, service)
@@ -61,9 +61,9 @@ export class GroupNames {
 
   /** Containers of the client's group with this hostname: each stack may have a `rabbit-1`. */
   host(client: OverlayService, name: string): readonly string[] | undefined {
-    if (!this.#hosts.has(name)) return undefined
+    if (!this.#endpointsByHostname.has(name)) return undefined
     const ids = new Set((this.#groups.get(client.group ?? '') ?? []).map(service => service.serviceId))
-    const matched = (this.#hosts.get(name) ?? []).filter(endpoint => ids.has(endpoint.serviceId))
+    const matched = (this.#endpointsByHostname.get(name) ?? []).filter(endpoint => ids.has(endpoint.serviceId))
     return matched.length === 0 ? undefined : matched.flatMap(servedBy)
   }
 
@@ -89,8 +89,8 @@ function isCalled(service: OverlayService, name: string): boolean {
   return lower(service.nameInGroup) === name || service.names.some(each => lower(each) === name)
 }
 
-function addressesOf(services: readonly OverlayService[], areTasks: boolean): readonly string[] {
-  return services.flatMap(areTasks ? backendsOf : frontOf)
+function addressesOf(services: readonly OverlayService[], wantsTaskAddresses: boolean): readonly string[] {
+  return services.flatMap(wantsTaskAddresses ? backendsOf : frontOf)
 }
 
 function lower(name: string | undefined): string | undefined {

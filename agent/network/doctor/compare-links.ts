@@ -50,7 +50,7 @@ export function compareLinks(operations: readonly LinkOperation[], state: LinkSt
   const forwarding = new Map(
     state.neighbours.filter(({ ip }) => ip === undefined).map(entry => [keyOf(entry), entry.host]),
   )
-  const find = (operation: LinkOperation): string | undefined => {
+  const differenceOf = (operation: LinkOperation): string | undefined => {
     switch (operation.kind) {
       case 'set-link':
         return compareLink(operation, links, state.links)
@@ -75,7 +75,7 @@ export function compareLinks(operations: readonly LinkOperation[], state: LinkSt
     }
   }
   return operations.flatMap(operation => {
-    const found = find(operation)
+    const found = differenceOf(operation)
     return found === undefined ? [] : [{ operation, found }]
   })
 }

@@ -39,7 +39,7 @@ const keyOf = ({ family, table }: Pick<NftChain, 'family' | 'table'>, chain: str
 const isOurs = ({ table }: NftChain): boolean => table.startsWith('shoal')
 
 function evaluateChain(
-  of: Pick<NftChain, 'family' | 'table'>,
+  inTable: Pick<NftChain, 'family' | 'table'>,
   chain: string,
   context: {
     readonly rules: ReadonlyMap<string, readonly NftRule[]>
@@ -49,19 +49,20 @@ function evaluateChain(
 ): Verdict {
   const { rules, packet, depth } = context
   if (depth > DEPTH_MAX) return 'undecided'
-  for (const { expr } of rules.get(keyOf(of, chain)) ?? []) {
+  for (const { expr } of rules.get(keyOf(inTable, chain)) ?? []) {
     const conditions = expr.flatMap(each => ('match' in each || 'xt' in each ? [evaluateMatch(each, packet)] : []))
     if (conditions.includes(false)) continue
-    const isSure = !conditions.includes(undefined)
+    const surelyMatches = !conditions.includes(undefined)
     const end = expr.at(-1) ?? {}
     if ('accept' in end) return 'accepted'
-    if (('drop' in end || 'reject' in end) && (isSure || expr.some(each => namesPort(each, packet)))) return 'dropped'
-    if ('return' in end && isSure) return 'undecided'
+    if (('drop' in end || 'reject' in end) && (surelyMatches || expr.some(each => namesPort(each, packet))))
+      return 'dropped'
+    if ('return' in end && surelyMatches) return 'undecided'
     const target = ((end['jump'] ?? end['goto']) as { readonly target?: string } | undefined)?.target
     if (target === undefined) continue
-    const verdict = evaluateChain(of, target, { ...context, depth: depth + 1 })
+    const verdict = evaluateChain(inTable, target, { ...context, depth: depth + 1 })
     if (verdict !== 'undecided') return verdict
-    if ('goto' in end && isSure) return 'undecided'
+    if ('goto' in end && surelyMatches) return 'undecided'
   }
   return 'undecided'
 }
@@ -94,15 +95,15 @@ function evaluateMatch(statement: Readonly<Record<string, unknown>>, packet: Pac
             ? 'eth0'
             : undefined
   if (value === undefined || (typeof right === 'string' && right.startsWith('@'))) return undefined
-  return holds(right, value) !== (op === '!=')
+  return containsValue(right, value) !== (op === '!=')
 }
 
-function holds(right: unknown, value: string | number): boolean {
-  if (Array.isArray(right)) return right.some(each => holds(each, value))
+function containsValue(right: unknown, value: string | number): boolean {
+  if (Array.isArray(right)) return right.some(each => containsValue(each, value))
   if (typeof right !== 'object' || right === null) return right === value
   const { set, range } = right as { readonly set?: unknown; readonly range?: readonly [number, number] }
   if (range !== undefined) return typeof value === 'number' && range[0] <= value && value <= range[1]
-  return set !== undefined && holds(set, value)
+  return set !== undefined && containsValue(set, value)
 }
 
 /**

@@ -14,7 +14,7 @@ import { linkFaults, RESTART_REMEDY, ruleFaults } from './overlay-faults.ts'
 /** Faults that keep one container from reaching others. */
 export async function containerFaults(
   kernel: NetworkKernel,
-  of: {
+  subject: {
     readonly network: OverlayNetwork
     readonly container: NetworkedContainer
     readonly endpoint: EndpointRecord
@@ -22,19 +22,21 @@ export async function containerFaults(
     readonly rules: KernelRules
   },
 ): Promise<readonly NetworkFault[]> {
-  const { network, container, endpoint, state, rules } = of
+  const { network, container, endpoint, state, rules } = subject
   const { netns, resolver, replies } = state
   if (!kernel.netns.exists(netns)) return []
   const Network = network.table.name
   const { here, inside } = network.plugged(netns, endpoint)
   const differences = [...linkDifferences(kernel, network.sandboxPath, here), ...linkDifferences(kernel, netns, inside)]
-  const [cut] = differences
+  const [firstDifference] = differences
   const faults: NetworkFault[] = []
-  if (cut !== undefined)
+  if (firstDifference !== undefined)
     faults.push({
       Code: 'task-cut-off',
       Network,
-      Problem: `the container ${container.name} is not connected: ${describe(cut.operation)} is ${cut.found}`,
+      Problem:
+        `the container ${container.name} is not connected: ` +
+        `${describe(firstDifference.operation)} is ${firstDifference.found}`,
       Remedy: 'restart the container, or let its service replace it (docker service update --force)',
       Explains: addressesIn(endpoint),
     })
@@ -123,14 +125,14 @@ export async function sandboxFaults(
       },
     ]
   const state = network.state()
-  const off = Object.entries(state.sysctls).filter(([key, value]) => {
+  const wrongSysctls = Object.entries(state.sysctls).filter(([key, value]) => {
     const found = kernel.netns.readSysctl(sandboxPath, key)
     return found !== '' && found !== value
   })
   // The set `reachable` of isolated networks differs on healthy hosts too.
   const changed = (await rules.allDifferences(sandboxPath, state.rules)).filter(({ part }) => part !== 'set reachable')
   return [
-    ...off.map(([key, value]): NetworkFault => ({
+    ...wrongSysctls.map(([key, value]): NetworkFault => ({
       Code: 'setting-off',
       Network: table.name,
       Problem:

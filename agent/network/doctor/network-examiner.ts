@@ -71,7 +71,7 @@ export class NetworkExaminer {
       return network === undefined ? [] : [{ wish: requested, network }]
     })
     const [compared, paths, dnsFaults, managers] = await Promise.all([
-      this.#compare(
+      this.#compareWithKernel(
         known.map(({ network }) => ({ network, containers: IsBrief ? [] : this.#containers(network) })),
         withLock,
       ),
@@ -99,12 +99,12 @@ export class NetworkExaminer {
     withLock: WithLock,
     signal: AbortSignal,
   ): Promise<readonly NetworkPaths[]> {
-    const isThere = async (): Promise<boolean> => this.#deps.overlays.get(network.id) === network
+    const networkExists = async (): Promise<boolean> => this.#deps.overlays.get(network.id) === network
     try {
       const paths = await networkPaths(this.#deps, network, requested, signal)
-      return (await isThere()) ? paths : []
+      return (await networkExists()) ? paths : []
     } catch (error) {
-      if (await withLock(isThere)) throw error
+      if (await withLock(networkExists)) throw error
       return []
     }
   }
@@ -117,7 +117,7 @@ export class NetworkExaminer {
    * Differences between the kernel and the daemon's state. Networks and containers may disappear between two calls of
    * `withLock`.
    */
-  async #compare(
+  async #compareWithKernel(
     networks: readonly { readonly network: OverlayNetwork; readonly containers: readonly string[] }[],
     withLock: WithLock,
   ): Promise<readonly NetworkFault[]> {
@@ -125,13 +125,13 @@ export class NetworkExaminer {
     using rules = new KernelRules(kernel, join(netnsFolder, `examined-${this.#examinations++}`))
     const faults = [...(await withLock(() => hostFaults(kernel, firewall, rules)))]
     for (const { network, containers } of networks) {
-      const isThere = (): boolean => overlays.get(network.id) === network
-      faults.push(...(await withLock(async () => (isThere() ? sandboxFaults(kernel, network, rules) : []))))
+      const networkExists = (): boolean => overlays.get(network.id) === network
+      faults.push(...(await withLock(async () => (networkExists() ? sandboxFaults(kernel, network, rules) : []))))
       for (const id of containers) {
         const check = async (): Promise<readonly NetworkFault[]> => {
           const member = attachments.members(network.id).find(({ container }) => container.id === id)
           const state = attachments.state(id)
-          if (member === undefined || state === undefined || !isThere()) return []
+          if (member === undefined || state === undefined || !networkExists()) return []
           const found = await containerFaults(kernel, { ...member, network, state, rules })
           // A stopping container does not take the lock, so it may be gone by now.
           return attachments.state(id) === undefined ? [] : found
@@ -154,12 +154,20 @@ export class NetworkExaminer {
   ): Promise<readonly NetworkFault[]> {
     const { clock } = this.#deps
     // The managers' newest table may still be on its way.
-    const old = (): readonly string[] =>
+    const staleServiceNames = (): readonly string[] =>
       network.table.revision > Version ? [] : staleServices(network.table, Services)
-    await poll(() => old().length === 0, { clock, signal, intervalMs: PROPAGATION_POLL_MS, timeoutMs: PROPAGATION_MS })
+    await poll(() => staleServiceNames().length === 0, {
+      clock,
+      signal,
+      intervalMs: PROPAGATION_POLL_MS,
+      timeoutMs: PROPAGATION_MS,
+    })
     const sample = containers.slice(0, network.table.ingress ? 0 : DNS_PROBES_MAX)
     const dnsFaults = await Promise.all(sample.map(id => this.#nameFaults(network, id, withLock)))
-    return [...(old().length > 0 ? [tableFault(network.table, old())] : []), ...dnsFaults.flat()]
+    return [
+      ...(staleServiceNames().length > 0 ? [tableFault(network.table, staleServiceNames())] : []),
+      ...dnsFaults.flat(),
+    ]
   }
 
   /** Reports only DNS faults that persist on retry: containers and names may change during a query. */

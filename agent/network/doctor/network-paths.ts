@@ -30,11 +30,11 @@ export async function networkPaths(
   )
   const nodes = Nodes?.filter(address => hosts.has(address)) ?? [...hosts.keys()].slice(0, CHOSEN_MAX)
   // On a network with isolated services this host may not connect to containers.
-  const isOpen = isolationOf(table) === undefined
+  const mayProbeTasks = isolationOf(table) === undefined
   const tasks = Tasks.filter(
-    address => isOpen && table.endpoints.some(endpoint => addressesIn(endpoint)[0] === address),
+    address => mayProbeTasks && table.endpoints.some(endpoint => addressesIn(endpoint)[0] === address),
   )
-  const before = kernel.netns.wrongChecksums(netns)
+  const wrongChecksumsBefore = kernel.netns.wrongChecksums(netns)
   const { lost, heard } = await probePaths(
     deps,
     netns,
@@ -44,15 +44,15 @@ export async function networkPaths(
     },
     signal,
   )
-  const gone = lost.filter(({ Kind }) => Kind === 'all').map(({ Address }) => Address)
+  const unreachable = lost.filter(({ Kind }) => Kind === 'all').map(({ Address }) => Address)
   const up = await hostsUp(
     deps,
-    gone.flatMap(address => hosts.get(address) ?? []),
+    unreachable.flatMap(address => hosts.get(address) ?? []),
     signal,
   )
   const answers = await Promise.all(
     nodes
-      .filter(address => !gone.includes(address))
+      .filter(address => !unreachable.includes(address))
       .map(async Address => ({ Address, answer: await probeClosedPort(kernel.sockets, netns, Address, clock) })),
   )
   return [
@@ -68,7 +68,7 @@ export async function networkPaths(
         ),
       ],
       Heard: heard.filter(address => hosts.has(address)),
-      WrongChecksums: kernel.netns.wrongChecksums(netns) - before,
+      WrongChecksums: kernel.netns.wrongChecksums(netns) - wrongChecksumsBefore,
     },
   ]
 }

@@ -17,7 +17,7 @@ const NAMES_MAX = 3
 /** Links and forwarding entries of a network's sandbox that differ from its table. */
 export function linkFaults(table: OverlayTable, differences: readonly LinkDifference[]): readonly NetworkFault[] {
   // A missing service address does not affect connections to other nodes.
-  const isCut = differences.some(({ operation }) =>
+  const cutsOffAllNodes = differences.some(({ operation }) =>
     operation.kind === 'add-address'
       ? !/\/(32|128)$/.test(operation.cidr)
       : operation.kind === 'set-link' || operation.kind === 'add-vxlan',
@@ -36,7 +36,7 @@ export function linkFaults(table: OverlayTable, differences: readonly LinkDiffer
         Network: table.name,
         Problem: `the network is not whole here: ${broken.join(', ')}`,
         Remedy: RESTART_REMEDY,
-        ...(isCut ? { Explains: ['*'] } : {}),
+        ...(cutsOffAllNodes ? { Explains: ['*'] } : {}),
       },
     ]
   const entries = new Map<string, string>()

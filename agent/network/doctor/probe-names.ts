@@ -12,7 +12,7 @@ import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { isSameSet, RESTART_REMEDY } from './overlay-faults.ts'
 
 /** Short, because the resolver runs in this process. */
-const ANSWER_MS = 1200
+const QUERY_TIMEOUT_MS = 1200
 const USUAL_MS = 100
 
 /** Resolves a service's name as the container would, and compares the answer with the table. */
@@ -59,7 +59,7 @@ async function queryResolver(
       socket.close()
       resolve(answer)
     }
-    const timer = afterRunning(clock, ANSWER_MS, () => done(undefined), USUAL_MS)
+    const timer = afterRunning(clock, QUERY_TIMEOUT_MS, () => done(undefined), USUAL_MS)
     socket.once('error', () => done(undefined))
     socket.once('message', bytes => done(addressesIn(bytes)))
     socket.bind({ fd: sockets.bind(netns, 'udp', '0.0.0.0', 0).fd }, () =>

@@ -3,14 +3,14 @@ import { test } from 'node:test'
 import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { FakeNetworkKernel } from '../../kernel/fake-network-kernel.ts'
-import { probePaths, type Probed } from './probe-paths.ts'
+import { probePaths, type ProbeResult } from './probe-paths.ts'
 
 /** @param answering address -> the longest packet that passes */
-async function probe(answering: Readonly<Record<string, number>>): Promise<{ readonly tookMs: number } & Probed> {
+async function probe(answering: Readonly<Record<string, number>>): Promise<{ readonly tookMs: number } & ProbeResult> {
   const [kernel, clock] = [new FakeNetworkKernel(), new FakeClock()]
   for (const [address, bytes] of Object.entries(answering)) kernel.answering.set(address, bytes)
   const startMs = clock.monotonicMs()
-  let probed: Probed | undefined
+  let probed: ProbeResult | undefined
   const probing = probePaths(
     { kernel, clock, random: new SeededRandom(1) },
     undefined,

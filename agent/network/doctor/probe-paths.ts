@@ -11,7 +11,7 @@ const ROUNDS_MS = [200, 300, 400, 600]
 export const SMALL_BYTES = 84
 /** Common path MTUs, less the 50 bytes of a VXLAN header: tried when full-size packets do not arrive. */
 const SIZES = [1500, 1492, 1480, 1460, 1440, 1420, 1400, 1380, 1350, 1300, 1280, 1200, 1000, 576].map(mtu => mtu - 50)
-const SIZES_MS = 300
+const SIZE_PROBE_WAIT_MS = 300
 /** Limit of packets in flight, so that no buffer overflows. */
 const BURST = 32
 const BURST_PAUSE_MS = 5
@@ -21,7 +21,7 @@ export interface ProbeDeps {
   readonly clock: Clock
   readonly random: Random
 }
-export interface Probed {
+export interface ProbeResult {
   readonly lost: readonly LostPath[]
   /** Addresses that sent echo requests to this node during the test. */
   readonly heard: readonly string[]
@@ -37,7 +37,7 @@ export async function probePaths(
   netns: NetnsPath,
   options: { readonly addresses: readonly string[]; readonly fullBytes: number },
   signal: AbortSignal,
-): Promise<Probed> {
+): Promise<ProbeResult> {
   const { addresses, fullBytes } = options
   const id = randomInt(random, 0x10000)
   const answered = new Set<string>()
@@ -48,9 +48,9 @@ export async function probePaths(
     if (!echo.isAnswer) heard.add(echo.from)
     changed()
   })
-  const missing = (bytes: number): readonly string[] =>
+  const unanswered = (bytes: number): readonly string[] =>
     addresses.filter(address => !answered.has(`${address} ${bytes}`))
-  const isDone = (): boolean => missing(SMALL_BYTES).length === 0 && missing(fullBytes).length === 0
+  const isDone = (): boolean => unanswered(SMALL_BYTES).length === 0 && unanswered(fullBytes).length === 0
   const wait = async (ms: number): Promise<void> => {
     const endMs = clock.monotonicMs() + ms
     while (!isDone() && clock.monotonicMs() < endMs) {
@@ -64,28 +64,28 @@ export async function probePaths(
   }
   for (const pauseMs of ROUNDS_MS) {
     for (const bytes of [SMALL_BYTES, fullBytes])
-      await sendEchoRequests(socket, { clock, id, bytes, addresses: missing(bytes) })
+      await sendEchoRequests(socket, { clock, id, bytes, addresses: unanswered(bytes) })
     await wait(pauseMs)
     if (isDone()) return { lost: [], heard: [...heard] }
   }
-  const dead = missing(SMALL_BYTES)
-  const narrow = missing(fullBytes).filter(address => !dead.includes(address))
+  const dead = unanswered(SMALL_BYTES)
+  const mtuLimited = unanswered(fullBytes).filter(address => !dead.includes(address))
   const sizes = SIZES.filter(bytes => bytes < fullBytes)
-  for (let round = 0; round < 2 && narrow.length > 0; round++) {
+  for (let round = 0; round < 2 && mtuLimited.length > 0; round++) {
     for (const bytes of sizes)
       await sendEchoRequests(socket, {
         clock,
         id,
         bytes,
-        addresses: narrow.filter(address => !answered.has(`${address} ${bytes}`)),
+        addresses: mtuLimited.filter(address => !answered.has(`${address} ${bytes}`)),
       })
-    await clock.sleep(SIZES_MS, signal)
+    await clock.sleep(SIZE_PROBE_WAIT_MS, signal)
   }
   return {
     heard: [...heard],
     lost: [
       ...dead.map((Address): LostPath => ({ Address, Kind: 'all' })),
-      ...narrow.map((Address): LostPath => ({
+      ...mtuLimited.map((Address): LostPath => ({
         Address,
         Kind: 'large',
         PassedBytes: sizes.find(bytes => answered.has(`${Address} ${bytes}`)) ?? SMALL_BYTES,

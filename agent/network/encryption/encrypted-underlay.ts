@@ -41,7 +41,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
   readonly #sendGenerations = new Map<string, number>()
   /** Ids of the nodes with which this host has a session. */
   readonly #reached = new Set<string>()
-  #own: OwnKeys | undefined
+  #ownKeys: OwnKeys | undefined
   #timer: Timer | undefined
   #isDisposed = false
 
@@ -60,7 +60,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
     this.#random = options.random
     this.#logger = options.logger
     this.#devices = new TunnelDevices(options.kernel, options.netns)
-    this.#own = options.files.load().get(RECORD)
+    this.#ownKeys = options.files.load().get(RECORD)
     this.#group = new TaskGroup(options.logger)
   }
 
@@ -137,23 +137,23 @@ export class EncryptedUnderlay implements AsyncDisposable {
     const { address, peers, renewBeforeMs } = this.#wanted()
     const nowMs = this.#clock.nowMs()
     const seen = Math.max(0, ...peers.flatMap(peer => peer.keys.map(key => key.generation)))
-    const own = renewKeys(this.#keys(), { random: this.#random, nowMs, seen, renewBeforeMs })
-    this.#save({ ...own, keys: own.keys.map(key => ({ ...key, usedSinceMs: key.usedSinceMs || nowMs })) })
+    const ownKeys = renewKeys(this.#keys(), { random: this.#random, nowMs, seen, renewBeforeMs })
+    this.#save({ ...ownKeys, keys: ownKeys.keys.map(key => ({ ...key, usedSinceMs: key.usedSinceMs || nowMs })) })
     this.#devices.prepare()
-    await this.#devices.keep(this.#keys().keys)
+    await this.#devices.keepOnly(this.#keys().keys)
     const handshakes = new Map<number, ReadonlyMap<string, number>>()
     for (const { generation } of this.#keys().keys)
-      handshakes.set(generation, await this.#device(generation, address, peers))
-    const isSettled = this.#route(address, peers, handshakes)
+      handshakes.set(generation, await this.#configureDevice(generation, address, peers))
+    const isSettled = this.#updateRoutes(address, peers, handshakes)
     const newest = newestOf(this.#keys())
     if (isSettled && this.#keys().keys.length > 1 && nowMs - newest.usedSinceMs > OVERLAP_MS) {
       this.#save({ ...this.#keys(), keys: [newest] })
-      await this.#devices.keep([newest])
+      await this.#devices.keepOnly([newest])
     }
     return isSettled
   }
 
-  async #device(
+  async #configureDevice(
     generation: number,
     address: string,
     peers: readonly EncryptionPeer[],
@@ -163,8 +163,8 @@ export class EncryptedUnderlay implements AsyncDisposable {
       const key = this.#keyOf(generation)
       // The device was missing, and its routes with it.
       if (!this.#devices.has(key))
-        for (const [address, way] of this.#sendGenerations)
-          if (way === generation) this.#sendGenerations.delete(address)
+        for (const [address, entry] of this.#sendGenerations)
+          if (entry === generation) this.#sendGenerations.delete(address)
       try {
         return await this.#devices.set(key, address, peers, mtu)
       } catch (error) {
@@ -180,7 +180,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
   }
 
   /** @returns whether every reachable peer is sent to with the newest key */
-  #route(
+  #updateRoutes(
     address: string,
     peers: readonly EncryptionPeer[],
     handshakes: ReadonlyMap<number, ReadonlyMap<string, number>>,
@@ -191,16 +191,23 @@ export class EncryptedUnderlay implements AsyncDisposable {
     this.#reached.clear()
     for (const peer of peers) {
       const peerKeys = peer.keys.flatMap(({ generation, publicKey }) => {
-        const there = handshakes.get(generation)
-        return there === undefined ? [] : [{ generation, lastHandshakeMs: there.get(publicKey) ?? 0 }]
+        const deviceHandshakes = handshakes.get(generation)
+        return deviceHandshakes === undefined
+          ? []
+          : [{ generation, lastHandshakeMs: deviceHandshakes.get(publicKey) ?? 0 }]
       })
-      const before = this.#sendGenerations.get(peer.address)
-      const now = chooseGeneration(peerKeys, before, nowMs)
-      if (now !== before) this.#devices.route(peer.address, address, now === undefined ? now : this.#keyOf(now))
-      if (now === undefined) this.#sendGenerations.delete(peer.address)
-      else this.#sendGenerations.set(peer.address, now)
-      if (peerKeys.some(way => hasLiveSession(way, nowMs))) this.#reached.add(peer.nodeId)
-      if (now !== newest && this.#reached.has(peer.nodeId)) isSettled = false
+      const previousGeneration = this.#sendGenerations.get(peer.address)
+      const chosenGeneration = chooseGeneration(peerKeys, previousGeneration, nowMs)
+      if (chosenGeneration !== previousGeneration)
+        this.#devices.route(
+          peer.address,
+          address,
+          chosenGeneration === undefined ? chosenGeneration : this.#keyOf(chosenGeneration),
+        )
+      if (chosenGeneration === undefined) this.#sendGenerations.delete(peer.address)
+      else this.#sendGenerations.set(peer.address, chosenGeneration)
+      if (peerKeys.some(entry => hasLiveSession(entry, nowMs))) this.#reached.add(peer.nodeId)
+      if (chosenGeneration !== newest && this.#reached.has(peer.nodeId)) isSettled = false
     }
     const known = new Set(peers.map(peer => peer.address))
     for (const gone of [...this.#sendGenerations.keys()].filter(each => !known.has(each))) {
@@ -229,27 +236,27 @@ export class EncryptedUnderlay implements AsyncDisposable {
   }
 
   #keys(): OwnKeys {
-    if (this.#own === undefined) this.#save(firstKeys(this.#random, this.#clock.nowMs()))
-    return this.#own as OwnKeys
+    if (this.#ownKeys === undefined) this.#save(firstKeys(this.#random, this.#clock.nowMs()))
+    return this.#ownKeys as OwnKeys
   }
   #keyOf(generation: number): OwnKey {
     return this.#keys().keys.find(key => key.generation === generation) ?? newestOf(this.#keys())
   }
-  #save(own: OwnKeys): void {
-    if (JSON.stringify(own) === JSON.stringify(this.#own)) return
-    this.#own = own
-    this.#files.write(RECORD, own)
+  #save(ownKeys: OwnKeys): void {
+    if (JSON.stringify(ownKeys) === JSON.stringify(this.#ownKeys)) return
+    this.#ownKeys = ownKeys
+    this.#files.write(RECORD, ownKeys)
   }
 }
 
 /** The WireGuard session with a peer under one key generation. */
-export interface PeerKey {
+export interface PeerSession {
   readonly generation: number
   /** 0: never. */
   readonly lastHandshakeMs: number
 }
 
-function hasLiveSession(key: PeerKey, nowMs: number): boolean {
+function hasLiveSession(key: PeerSession, nowMs: number): boolean {
   return nowMs - key.lastHandshakeMs < SESSION_MS
 }
 
@@ -257,9 +264,13 @@ function hasLiveSession(key: PeerKey, nowMs: number): boolean {
  * Chooses the key generation for sending to a peer: the newest one with a live session in both directions. Without any,
  * the current generation stays, or the newest that both hosts have.
  */
-function chooseGeneration(keys: readonly PeerKey[], current: number | undefined, nowMs: number): number | undefined {
-  const newest = (some: readonly PeerKey[]): number | undefined =>
-    some.length === 0 ? undefined : Math.max(...some.map(key => key.generation))
+function chooseGeneration(
+  keys: readonly PeerSession[],
+  current: number | undefined,
+  nowMs: number,
+): number | undefined {
+  const newest = (candidates: readonly PeerSession[]): number | undefined =>
+    candidates.length === 0 ? undefined : Math.max(...candidates.map(key => key.generation))
   return (
     newest(keys.filter(key => hasLiveSession(key, nowMs))) ??
     (keys.some(key => key.generation === current) ? current : newest(keys))

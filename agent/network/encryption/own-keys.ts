@@ -36,25 +36,25 @@ export function firstKeys(random: Random, nowMs: number): OwnKeys {
  * @param seen newest generation among the other hosts
  */
 export function renewKeys(
-  own: OwnKeys,
+  ownKeys: OwnKeys,
   { random, nowMs, seen, renewBeforeMs }: { random: Random; nowMs: number; seen: number; renewBeforeMs: number },
 ): OwnKeys {
-  const newest = newestOf(own)
-  const isRequested = renewBeforeMs > own.renewedForMs && own.keys.length === 1
+  const newest = newestOf(ownKeys)
+  const isRequested = renewBeforeMs > ownKeys.renewedForMs && ownKeys.keys.length === 1
   const isOld = newest.usedSinceMs > 0 && nowMs - newest.usedSinceMs > KEY_LIFE_MS
   const generation = Math.max(seen, newest.generation + Number(isOld || isRequested))
-  if (generation === newest.generation) return own
+  if (generation === newest.generation) return ownKeys
   const next = { ...makeKey(random, generation, freePort([newest.port])), usedSinceMs: nowMs }
   // An unused key can be dropped at once.
   const kept = newest.usedSinceMs === 0 ? [] : [newest]
-  return { keys: [...kept, next], renewedForMs: Math.max(own.renewedForMs, renewBeforeMs) }
+  return { keys: [...kept, next], renewedForMs: Math.max(ownKeys.renewedForMs, renewBeforeMs) }
 }
 
 /** Moves a key to another port because another program uses its port. */
-export function withOtherPort(own: OwnKeys, key: OwnKey): OwnKeys {
-  const taken = own.keys.flatMap(each => (each === key ? [] : [each.port]))
+export function withOtherPort(ownKeys: OwnKeys, key: OwnKey): OwnKeys {
+  const taken = ownKeys.keys.flatMap(each => (each === key ? [] : [each.port]))
   const port = key.port <= PORT_MIN ? PORT_MAX : freePort(taken, key.port - 1)
-  return { ...own, keys: own.keys.map(each => (each === key ? { ...key, port } : each)) }
+  return { ...ownKeys, keys: ownKeys.keys.map(each => (each === key ? { ...key, port } : each)) }
 }
 
 export function newestOf({ keys }: OwnKeys): OwnKey {

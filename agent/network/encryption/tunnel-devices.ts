@@ -1,7 +1,7 @@
 import type { EncryptionPeer } from '../../../src/api/engine/overlay.ts'
 import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
-import type { LivePeer, PeerSettings } from '../../kernel/wireguard.ts'
+import type { DesiredPeer, PeerSettings } from '../../kernel/wireguard.ts'
 import type { OwnKey } from './own-keys.ts'
 
 /** Keepalive interval: NAT routers drop an idle mapping after 30 s. */
@@ -71,10 +71,10 @@ export class TunnelDevices {
     const existing = new Map(
       (await wireguard.peers(this.#netns, name)).map(each => [each.publicKey, each.lastHandshakeMs]),
     )
-    const changes = this.#changes(
+    const changes = this.#peerChanges(
       name,
       existing,
-      peers.flatMap(peer => wanted(peer, key.generation)),
+      peers.flatMap(peer => desiredPeerOf(peer, key.generation)),
     )
     if (changes.length > 0) await wireguard.configure(this.#netns, name, { peers: changes })
     return existing
@@ -99,7 +99,7 @@ export class TunnelDevices {
   }
 
   /** Removes the devices of all other keys. */
-  async keep(keys: readonly OwnKey[]): Promise<void> {
+  async keepOnly(keys: readonly OwnKey[]): Promise<void> {
     const names = new Set(keys.map(key => this.nameOf(key)))
     for (const name of this.#kernel.links.names(this.#netns))
       if (name.startsWith(this.#prefix) && !names.has(name)) {
@@ -110,25 +110,29 @@ export class TunnelDevices {
 
   /** Removes the namespace with its devices. */
   async down(): Promise<void> {
-    if (this.#kernel.netns.exists(this.#netns)) await this.keep([])
+    if (this.#kernel.netns.exists(this.#netns)) await this.keepOnly([])
     this.#kernel.netns.remove(this.#netns)
   }
 
   /** Keeps the endpoint that WireGuard learned from a peer's packets, unless the peer's configured endpoint changed. */
-  #changes(name: string, existing: ReadonlyMap<string, number>, peers: readonly LivePeer[]): readonly PeerSettings[] {
+  #peerChanges(
+    name: string,
+    existing: ReadonlyMap<string, number>,
+    peers: readonly DesiredPeer[],
+  ): readonly PeerSettings[] {
     const before = this.#endpoints.get(name)
-    const now = new Map(peers.map(peer => [peer.publicKey, JSON.stringify([peer.endpoint, peer.address])]))
-    this.#endpoints.set(name, now)
-    const gone = [...existing.keys()].filter(key => !now.has(key))
+    const current = new Map(peers.map(peer => [peer.publicKey, JSON.stringify([peer.endpoint, peer.address])]))
+    this.#endpoints.set(name, current)
+    const gone = [...existing.keys()].filter(key => !current.has(key))
     const changed = peers.filter(({ publicKey }) => {
       const old = before?.get(publicKey)
-      return !existing.has(publicKey) || (old !== undefined && old !== now.get(publicKey))
+      return !existing.has(publicKey) || (old !== undefined && old !== current.get(publicKey))
     })
     return [...gone.map(publicKey => ({ publicKey, isRemoved: true }) as const), ...changed]
   }
 }
 
-function wanted({ address, dataAddress, keys }: EncryptionPeer, generation: number): readonly LivePeer[] {
+function desiredPeerOf({ address, dataAddress, keys }: EncryptionPeer, generation: number): readonly DesiredPeer[] {
   const key = keys.find(each => each.generation === generation)
   if (key === undefined || dataAddress === '') return []
   const endpoint = { ip: dataAddress, port: key.port }

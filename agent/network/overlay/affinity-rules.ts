@@ -37,7 +37,7 @@ export function changeMemory(
   const added = next.filter(backend => !old.includes(backend))
   const gone = old.filter(backend => !next.includes(backend))
   if (added.length + gone.length === 0) return { before: [], after: [] }
-  const addressOf = (backend: string): string => (familyOf(backend) === 4 ? 'ip' : 'ip6')
+  const ipKeywordOf = (backend: string): string => (familyOf(backend) === 4 ? 'ip' : 'ip6')
   return {
     before: added.map(
       backend =>
@@ -48,8 +48,8 @@ export function changeMemory(
       `flush chain ${table} remember`,
       ...next.map(
         backend =>
-          `add rule ${table} remember ${addressOf(backend)} daddr ${backend} ` +
-          `update @${clientSetName(backend)} { ${addressOf(backend)} saddr }`,
+          `add rule ${table} remember ${ipKeywordOf(backend)} daddr ${backend} ` +
+          `update @${clientSetName(backend)} { ${ipKeywordOf(backend)} saddr }`,
       ),
       ...gone.map(backend => `delete set ${table} ${clientSetName(backend)}`),
     ],

@@ -27,7 +27,7 @@ export class EndedTasks {
     this.#networks.set(received.networkId, { received, taskIds })
     const gone = new Set(ended.flatMap(({ address, address6 }) => [address, address6]))
     const serviceIds = new Set(ended.map(({ serviceId }) => serviceId))
-    const isLeft = (address: string): boolean => !gone.has(address)
+    const isRemaining = (address: string): boolean => !gone.has(address)
     return {
       ...received,
       endpoints: received.endpoints.filter(endpoint => !ended.includes(endpoint)),
@@ -35,8 +35,8 @@ export class EndedTasks {
         serviceIds.has(service.serviceId)
           ? {
               ...service,
-              backends: service.backends.filter(isLeft),
-              ...(service.backends6 && { backends6: service.backends6.filter(isLeft) }),
+              backends: service.backends.filter(isRemaining),
+              ...(service.backends6 && { backends6: service.backends6.filter(isRemaining) }),
             }
           : service,
       ),
@@ -64,10 +64,10 @@ export class EndedTasks {
    */
   resume(networkId: string, addresses: ContainerAddresses): OverlayTable | undefined {
     const network = this.#networks.get(networkId)
-    const back =
+    const resumedTaskIds =
       network?.received.endpoints.filter(endpoint => isAt(endpoint, addresses)).map(each => each.taskId) ?? []
-    if (network === undefined || !back.some(id => network.taskIds.has(id))) return undefined
-    const taskIds = new Set([...network.taskIds].filter(id => !back.includes(id)))
+    if (network === undefined || !resumedTaskIds.some(id => network.taskIds.has(id))) return undefined
+    const taskIds = new Set([...network.taskIds].filter(id => !resumedTaskIds.includes(id)))
     this.#networks.set(networkId, { ...network, taskIds })
     return this.without(network.received)
   }

@@ -3,13 +3,13 @@
  * request, so addresses from several changes are combined (D-957).
  */
 export class ForgottenConnections {
-  readonly #end: (tcp: ReadonlySet<string>, udp: ReadonlySet<string>) => Promise<void>
+  readonly #deleteConnections: (tcp: ReadonlySet<string>, udp: ReadonlySet<string>) => Promise<void>
   #tcp = new Set<string>()
   #udp = new Set<string>()
   #work: Promise<void> | undefined
 
-  constructor(end: (tcp: ReadonlySet<string>, udp: ReadonlySet<string>) => Promise<void>) {
-    this.#end = end
+  constructor(deleteConnections: (tcp: ReadonlySet<string>, udp: ReadonlySet<string>) => Promise<void>) {
+    this.#deleteConnections = deleteConnections
   }
 
   add({ tcp, udp }: { readonly tcp: Iterable<string>; readonly udp: Iterable<string> }): void {
@@ -29,7 +29,7 @@ export class ForgottenConnections {
         const [tcp, udp] = [this.#tcp, this.#udp]
         this.#tcp = new Set()
         this.#udp = new Set()
-        await this.#end(tcp, udp)
+        await this.#deleteConnections(tcp, udp)
       }
     } catch {
       // Entries also expire by themselves, so a failure must not fail the table's change.

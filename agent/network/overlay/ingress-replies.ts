@@ -26,13 +26,13 @@ export class IngressReplies {
     this.#replies = new ClientReplies(options.kernel)
   }
 
-  /** @param isAgain an earlier daemon's rules may still be in the namespace */
-  async open(record: SandboxRecord, isAgain: boolean): Promise<void> {
+  /** @param mayHaveOldRules an earlier daemon's rules may still be in the namespace */
+  async open(record: SandboxRecord, mayHaveOldRules: boolean): Promise<void> {
     const paths = this.#paths(record)
     if (paths.length === 0) return
-    const previous = isAgain ? this.#paths(record, id => this.#overlays.previousTable(id)) : undefined
-    await this.#replies.open(record.netnsPath, paths, { isAgain, previous })
-    if (!isAgain) await this.#forwardToHostname(record, paths)
+    const previous = mayHaveOldRules ? this.#paths(record, id => this.#overlays.previousTable(id)) : undefined
+    await this.#replies.open(record.netnsPath, paths, { isAgain: mayHaveOldRules, previous })
+    if (!mayHaveOldRules) await this.#forwardToHostname(record, paths)
   }
 
   /**
@@ -40,8 +40,10 @@ export class IngressReplies {
    * the rules (no module nft_socket) only causes a warning.
    */
   async #forwardToHostname({ netnsPath, endpoints }: SandboxRecord, paths: readonly ReplyPaths[]): Promise<void> {
-    const named = endpoints.find(({ isHidden, link }) => !isHidden && link !== paths[0]?.link)
-    const rules = paths.map(each => hostnameRules(each, each.family === 4 ? named?.address : named?.address6)).join('')
+    const hostnameEndpoint = endpoints.find(({ isHidden, link }) => !isHidden && link !== paths[0]?.link)
+    const rules = paths
+      .map(each => hostnameRules(each, each.family === 4 ? hostnameEndpoint?.address : hostnameEndpoint?.address6))
+      .join('')
     if (rules === '') return
     await this.#kernel.nft
       .run(netnsPath, rules)

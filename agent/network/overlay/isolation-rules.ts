@@ -5,12 +5,12 @@ import { isolationOf } from './isolation.ts'
 /**
  * Static rules of an isolated network. They run before a backend is chosen, so that a virtual IP refuses a client by
  * its own address. The receiver's host checks again.
- * @param own this host's address on the network
+ * @param hostAddress this host's address on the network
  */
-export function isolationChain(table: OverlayTable, own: string): string {
+export function isolationChain(table: OverlayTable, hostAddress: string): string {
   if (isolationOf(table) === undefined) return ''
-  const ip = familyOf(own) === 4 ? 'ip' : 'ip6'
-  const type = `ipv${familyOf(own)}_addr`
+  const ip = familyOf(hostAddress) === 4 ? 'ip' : 'ip6'
+  const type = `ipv${familyOf(hostAddress)}_addr`
   return `  map numbers {
     type ${type} : mark
   }
@@ -21,7 +21,7 @@ export function isolationChain(table: OverlayTable, own: string): string {
     type filter hook prerouting priority -110; policy accept
     ct state established,related,untracked accept
     ${ip} daddr != ${table.subnet} accept
-    ${ip} daddr ${own} accept
+    ${ip} daddr ${hostAddress} accept
     meta mark set 0
     meta mark set ${ip} saddr map @numbers
     meta mark 0 drop comment "a container we have not heard of yet: it tries again"
@@ -33,13 +33,13 @@ export function isolationChain(table: OverlayTable, own: string): string {
 }
 
 /** Commands that update the sets from one table to the next. */
-export function changeIsolation(name: string, from: OverlayTable | undefined, to: OverlayTable): readonly string[] {
+export function changeIsolation(nftTable: string, from: OverlayTable | undefined, to: OverlayTable): readonly string[] {
   const [old, next] = [isolationOf(from), isolationOf(to)]
   if (next === undefined) return []
   const numbers = [...next.numbers].filter(([address, number]) => old?.numbers.get(address) !== number)
   const stale = [...(old?.numbers ?? [])].filter(([address, number]) => next.numbers.get(address) !== number)
   const change = (verb: string, what: string, elements: readonly string[]): string[] =>
-    elements.length === 0 ? [] : [`${verb} element ${name} ${what} { ${elements.join(', ')} }`]
+    elements.length === 0 ? [] : [`${verb} element ${nftTable} ${what} { ${elements.join(', ')} }`]
   return [
     ...change(
       'delete',

@@ -39,7 +39,7 @@ export function isolationOf(table: OverlayTable | undefined): Isolation | undefi
       numbers.set(address, NO_SERVICE)
       continue
     }
-    const rights = [groupOf(serviceId), ...declaredBy(services.get(serviceId))]
+    const rights = [groupOf(serviceId), ...declaredTargetsOf(services.get(serviceId))]
     const key = JSON.stringify(rights)
     let number = byRights.get(key)
     if (number === undefined) {
@@ -81,7 +81,7 @@ function targetsOf(
   return targets
 }
 
-function declaredBy(service: OverlayService | undefined): readonly string[] {
+function declaredTargetsOf(service: OverlayService | undefined): readonly string[] {
   return [...(service?.reaches ?? [])].map(id => (id === EVERYBODY ? id : `service ${id}`)).sort()
 }
 

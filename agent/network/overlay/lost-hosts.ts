@@ -12,7 +12,7 @@ import type { OverlayNetwork } from './overlay-network.ts'
 const DISCARD_PORT = 9
 /** Covers a second SYN, which the kernel sends after one second. */
 const CONNECT_TIMEOUT_MS = 2_500
-const PAUSE_MS = 5_000
+const PROBE_INTERVAL_MS = 5_000
 
 /**
  * Closes connections to containers on dead hosts. A missing heartbeat may only mean that the daemon is down while its
@@ -56,18 +56,18 @@ export class LostHosts implements AsyncDisposable {
 
   /** Runs until each missing host has returned or is confirmed dead. */
   async #watch(networkId: string, signal: AbortSignal): Promise<void> {
-    const gone = new Set<string>()
+    const deadNodeIds = new Set<string>()
     for (;;) {
       const network = this.#find(networkId)
-      const lost = network === undefined ? [] : lostHosts(network.table).filter(host => !gone.has(host.nodeId))
+      const lost = network === undefined ? [] : lostHosts(network.table).filter(host => !deadNodeIds.has(host.nodeId))
       if (network === undefined || lost.length === 0) return
       const alive = await Promise.all(lost.map(host => this.#isAlive(network.sandboxPath, host.address, signal)))
       for (const [at, host] of lost.entries()) {
         if (alive[at] === true || this.#find(networkId) !== network || signal.aborted) continue
-        gone.add(host.nodeId)
+        deadNodeIds.add(host.nodeId)
         await network.endConnections(new Set(host.endpoints))
       }
-      await this.#clock.sleep(PAUSE_MS, signal)
+      await this.#clock.sleep(PROBE_INTERVAL_MS, signal)
     }
   }
 

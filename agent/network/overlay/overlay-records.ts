@@ -16,9 +16,9 @@ import type { RecordFiles } from '../../disk/record-files.ts'
 export class OverlayRecords {
   readonly #files: RecordFiles<OverlayRecord>
   /** Bytes that may still be appended, by network id. Without an entry, the next write rewrites the whole table. */
-  readonly #room = new Map<string, number>()
+  readonly #appendableBytes = new Map<string, number>()
   /** Networks whose newest table is not on disk. */
-  readonly #behind = new Set<string>()
+  readonly #unsaved = new Set<string>()
 
   constructor(files: RecordFiles<OverlayRecord>) {
     this.#files = files
@@ -37,40 +37,40 @@ export class OverlayRecords {
   write(table: OverlayTable, previous: OverlayTable | undefined): void {
     try {
       this.#write(table, previous)
-      this.#behind.delete(table.networkId)
+      this.#unsaved.delete(table.networkId)
     } catch (error) {
       if (!hasCode(error, 'disk-full')) throw error
-      this.#behind.add(table.networkId)
+      this.#unsaved.add(table.networkId)
     }
   }
 
   #write(table: OverlayTable, previous: OverlayTable | undefined): void {
     const id = table.networkId
-    const room = this.#room.get(id)
+    const room = this.#appendableBytes.get(id)
     // If this write fails, the next one must rewrite the whole table.
-    this.#room.delete(id)
+    this.#appendableBytes.delete(id)
     if (previous !== undefined && room !== undefined) {
       const line = JSON.stringify(tableChanges(differingParts(previous, table)))
       if (line.length < room) {
         this.#files.append(id, line)
-        this.#room.set(id, room - line.length)
+        this.#appendableBytes.set(id, room - line.length)
         return
       }
     }
-    this.#room.set(id, this.#files.write(id, { table, ...(previous === undefined ? {} : { previous }) }))
+    this.#appendableBytes.set(id, this.#files.write(id, { table, ...(previous === undefined ? {} : { previous }) }))
   }
 
   /** Merges each table and its appended changes into one file, which earlier versions of Shoal can read. */
   join(tables: Iterable<OverlayTable>): void {
     for (const table of tables)
-      if (this.#behind.has(table.networkId) || this.#files.appended(table.networkId).length > 0)
+      if (this.#unsaved.has(table.networkId) || this.#files.appended(table.networkId).length > 0)
         this.write(table, undefined)
-    this.#room.clear()
+    this.#appendableBytes.clear()
   }
 
   remove(id: string): void {
-    this.#room.delete(id)
-    this.#behind.delete(id)
+    this.#appendableBytes.delete(id)
+    this.#unsaved.delete(id)
     this.#files.remove(id)
   }
 

@@ -12,7 +12,7 @@ import { imagesOfTask } from '../../../src/api/swarm/task-images.ts'
 import { BACKUP_LABEL, volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { isNamedBy } from '../../../src/api/swarm/volume/sticky-mounts.ts'
 import { messageOf } from '../../../src/base/errors.ts'
-import { resolveImage, tryParse } from '../../store/image-catalog.ts'
+import { resolveImage, tryParseReference } from '../../store/image-catalog.ts'
 import { checkImageUse } from '../../store/image-use.ts'
 import type { StoreView } from '../../store/object-store.ts'
 import { backupSecretName } from '../../store/volume-records.ts'
@@ -30,45 +30,52 @@ export interface ServiceChange {
 }
 
 /** One message for each reference to an object outside the deployer's stacks. */
-export function serviceFaults(owner: Ownership, change: ServiceChange): readonly string[] {
+export function serviceFaults(ownership: Ownership, change: ServiceChange): readonly string[] {
   const { spec } = change
   const { labels = {}, mounts = [] } = spec.task?.container ?? {}
   return [
-    ...((labels[STACK_LABEL] ?? owner.stack) === owner.stack ? [] : ['its containers have the label of another stack']),
-    ...blobFaults(owner, spec),
-    ...networkFaults(owner, change),
-    ...mounts.flatMap(mount => volumeFault(owner, mount) ?? []),
-    ...backupFaults(owner, spec),
-    ...imagesOfTask(spec.task).flatMap(image => imageFault(owner, image, change) ?? []),
-    ...routeFaults(owner, spec),
+    ...((labels[STACK_LABEL] ?? ownership.stack) === ownership.stack
+      ? []
+      : ['its containers have the label of another stack']),
+    ...blobFaults(ownership, spec),
+    ...networkFaults(ownership, change),
+    ...mounts.flatMap(mount => volumeFault(ownership, mount) ?? []),
+    ...backupFaults(ownership, spec),
+    ...imagesOfTask(spec.task).flatMap(image => imageFault(ownership, image, change) ?? []),
+    ...routeFaults(ownership, spec),
   ]
 }
 
-function blobFaults(owner: Ownership, { task }: ServiceSpec): readonly string[] {
+function blobFaults(ownership: Ownership, { task }: ServiceSpec): readonly string[] {
   const { secrets = [], configs = [] } = task?.container ?? {}
   const references = [
     ...secrets.map(({ secretId, secretName }) => ['secret', secretId, secretName] as const),
     ...configs.map(({ configId, configName }) => ['config', configId, configName] as const),
   ]
   return references.flatMap(([kind, id, name]) =>
-    owner.mayUse(owner.view.get(kind, id)) ? [] : `the ${kind} ${name} is not this stack's; ${owner.toShare}`,
+    ownership.mayUse(ownership.view.get(kind, id))
+      ? []
+      : `the ${kind} ${name} is not this stack's; ${ownership.sharingHint}`,
   )
 }
 
-function networkFaults(owner: Ownership, { spec, before }: ServiceChange): readonly string[] {
+function networkFaults(ownership: Ownership, { spec, before }: ServiceChange): readonly string[] {
   const { name = '', labels = {} } = spec.annotations ?? {}
   const { hostname = '' } = spec.task?.container ?? {}
   return attachmentsOf(spec).flatMap(({ target, aliases, addresses, driverOptions }) => {
-    const network = owner.view.get('network', target)
+    const network = ownership.view.get('network', target)
     const shown = `the network ${network?.spec?.annotations?.name ?? target}`
-    if (target === 'none' || owner.isOwn(network)) return []
+    if (target === 'none' || ownership.isOwn(network)) return []
     if (network === undefined) return `${shown} needs an admin`
     // The labels of a network cannot be changed, so an admin needs another way to share one that is in use.
-    if (!owner.mayUse(network) && !attachmentsOf(before).some(other => other.target === target))
-      return `${shown} is not this stack's; an admin can deploy the service once, or create it with ${owner.label}`
+    if (!ownership.mayUse(network) && !attachmentsOf(before).some(other => other.target === target))
+      return (
+        `${shown} is not this stack's; an admin can deploy the service once, ` +
+        `or create it with ${ownership.sharingLabelText}`
+      )
     // On a shared network, the service's aliases and addresses could hijack connections to other services.
-    const short = nameInStack(owner.stack, name)
-    const taken = owner.foreignServices.flatMap(service => namesOn(service, target))
+    const short = nameInStack(ownership.stack, name)
+    const taken = ownership.foreignServices.flatMap(service => namesOn(service, target))
     const alias = [...aliases, hostname].find(each => each !== '' && each !== name && each !== short)
     if (alias !== undefined) return `on ${shown}, which is shared, it cannot have the name ${alias}`
     if ([...aliases, hostname].includes(short) && taken.includes(short.toLowerCase()))
@@ -88,33 +95,35 @@ function namesOn({ spec }: Service, networkId: string): readonly string[] {
     .map(name => name.toLowerCase())
 }
 
-function volumeFault(owner: Ownership, mount: Mount): string | undefined {
+function volumeFault(ownership: Ownership, mount: Mount): string | undefined {
   const { type, source } = mount
   if (type !== 'volume' || source === '') return undefined
   if (source.replace(NAME_TEMPLATE, '').includes('{{'))
     return `the name of the volume ${source} may have only .Task.Slot, .Task.ID, .Node.Hostname and .Node.ID`
   const [head = ''] = source.split('{{')
-  const fault = owner.nameFault(head, head !== source)
+  const fault = ownership.nameFault(head, head !== source)
   if (fault !== undefined) return `the name of the volume ${source} ${fault}`
-  const isMounted = owner.foreignServices.some(({ spec }) =>
+  const isMounted = ownership.foreignServices.some(({ spec }) =>
     spec?.task?.container?.mounts.some(other => isNamedBy(other, source) || isNamedBy(mount, other.source)),
   )
-  const wasMounted = owner.view
+  const wasMounted = ownership.view
     .list('volume')
     .filter(volume => isNamedBy(mount, volumeName(volume)))
     .some(
       ({ users, spec }) =>
-        !owner.hasStack(spec?.stack ?? owner.stack) || users.some(({ service }) => !owner.hasService(service)),
+        !ownership.ownsStack(spec?.stack ?? ownership.stack) ||
+        users.some(({ service }) => !ownership.ownsService(service)),
     )
   return isMounted || wasMounted ? `the volume ${source} is used by a service of somebody else, or was` : undefined
 }
 
 /** Backups need an admin's secret, because repository settings name paths and commands on the nodes. */
-function backupFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
+function backupFaults(ownership: Ownership, spec: ServiceSpec): readonly string[] {
   return backupLabelsOf(spec).flatMap(label => {
-    const secret = owner.view.findByName('secret', backupSecretName(owner.view, label, owner.stack))
-    const isOffered = isInScope(scopeIn(secret?.spec?.annotations, BACKUPS_FOR), owner.stack) && !owner.isOwn(secret)
-    return isOffered ? [] : `backups need an admin's secret ${label} with the label ${BACKUPS_FOR}=${owner.stack}`
+    const secret = ownership.view.findByName('secret', backupSecretName(ownership.view, label, ownership.stack))
+    const isOffered =
+      isInScope(scopeIn(secret?.spec?.annotations, BACKUPS_FOR), ownership.stack) && !ownership.isOwn(secret)
+    return isOffered ? [] : `backups need an admin's secret ${label} with the label ${BACKUPS_FOR}=${ownership.stack}`
   })
 }
 
@@ -137,67 +146,71 @@ export function isBackupSecret(view: StoreView, name: string): boolean {
 }
 
 /** Rejects other stacks' private images, which a node would run from its cache without a registry login. */
-function imageFault(owner: Ownership, image: string, { spec, before, logins }: ServiceChange): string | undefined {
+function imageFault(ownership: Ownership, image: string, { spec, before, logins }: ServiceChange): string | undefined {
   if (imagesOfTask(before?.task).includes(image)) return undefined
   try {
-    checkImageUse(owner.view, owner.view.hooks, owner.stack, image)
+    checkImageUse(ownership.view, ownership.view.hooks, ownership.stack, image)
   } catch (error) {
     return messageOf(error)
   }
   const { repository } = parseReference(image)
-  if (resolveImage(owner.view, image) !== undefined) return undefined
+  if (resolveImage(ownership.view, image) !== undefined) return undefined
   if (usesRepository(before, repository)) return undefined
   const { registryAuth = '' } = spec.task?.container ?? {}
   if (registryAuth !== '' && !logins.has(registryAuth))
     return `its stored login is not for ${repository}; send one with --with-registry-auth`
   const isLocal = LOOPBACK.test(splitRepository(repository).domain)
-  const isPrivate = owner.foreignServices.some(
+  const isPrivate = ownership.foreignServices.some(
     other =>
       (isLocal || !!other.spec?.task?.container?.registryAuth) &&
       usesRepository(other.spec, repository) &&
-      !owner.mayUse(other),
+      !ownership.mayUse(other),
   )
   return isPrivate
-    ? `${repository} is the ${isLocal ? 'local' : 'private'} image of another service; ${owner.toShare}`
+    ? `${repository} is the ${isLocal ? 'local' : 'private'} image of another service; ${ownership.sharingHint}`
     : undefined
 }
 
 function usesRepository(spec: ServiceSpec | undefined, repository: string): boolean {
-  return imagesOfTask(spec?.task).some(image => tryParse(image)?.repository === repository)
+  return imagesOfTask(spec?.task).some(image => tryParseReference(image)?.repository === repository)
 }
 
 /** One message for each way in which a service's routes would receive other stacks' requests or use their secrets. */
-function routeFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
-  const read = owner.routes.read(spec)
+function routeFaults(ownership: Ownership, spec: ServiceSpec): readonly string[] {
+  const read = ownership.routes.read(spec)
   // Reject labels that the ingress cannot parse, because a Traefik in the cluster might still act on them.
   if (typeof read === 'string') return [read]
   const takesFrom = takesFromLabel(spec.annotations?.labels ?? {})
   const { routes } = read
   return [
     ...read.unsupported.map(({ text }) => text),
-    ...hostFaults(owner, routes),
+    ...hostFaults(ownership, routes),
     ...routes
       .flatMap(secretsOf)
-      .filter(name => !owner.mayUse(owner.view.findByName('secret', name)))
-      .map(name => `the secret ${name} is not this stack's; ${owner.toShare}`),
+      .filter(name => !ownership.mayUse(ownership.view.findByName('secret', name)))
+      .map(name => `the secret ${name} is not this stack's; ${ownership.sharingHint}`),
     ...routes
       .flatMap(forwardAuthHosts)
-      .filter(host => !owner.mayUse(serviceCalled(owner, host)))
+      .filter(host => !ownership.mayUse(resolveService(ownership, host)))
       .map(host => `forward authentication must ask a service of this stack or a shared one, which ${host} is not`),
-    ...(takesFrom === undefined || owner.hasService(takesFrom) ? [] : [`${takesFrom} is not a service of this stack`]),
+    ...(takesFrom === undefined || ownership.ownsService(takesFrom)
+      ? []
+      : [`${takesFrom} is not a service of this stack`]),
   ]
 }
 
-function hostFaults(owner: Ownership, routes: readonly HttpRoute[]): readonly string[] {
+function hostFaults(ownership: Ownership, routes: readonly HttpRoute[]): readonly string[] {
   if (routes.length === 0) return []
-  const taken = owner.foreignServices.flatMap(service => (owner.mayUse(service) ? [] : owner.routes.of(service)))
+  const taken = ownership.foreignServices.flatMap(service =>
+    ownership.mayUse(service) ? [] : ownership.routes.of(service),
+  )
   return routes
     .filter(({ host }) =>
       taken.some(
         other => other.host === host || other.host === wildcardOver(host) || wildcardOver(other.host) === host,
       ),
     )
-    .map(({ host }) => `another service has the host name ${host}, or one that overlaps it; ${owner.toShare}`)
+    .map(({ host }) => `another service has the host name ${host}, or one that overlaps it; ${ownership.sharingHint}`)
 }
 
 function forwardAuthHosts({ middlewares, plain }: HttpRoute): readonly string[] {
@@ -206,6 +219,6 @@ function forwardAuthHosts({ middlewares, plain }: HttpRoute): readonly string[] 
 }
 
 /** Resolves a service name as the ingress does: a service in the same stack takes precedence. */
-function serviceCalled({ view, stack }: Ownership, name: string) {
+function resolveService({ view, stack }: Ownership, name: string) {
   return view.findByName('service', `${stack}_${name}`) ?? view.findByName('service', name)
 }

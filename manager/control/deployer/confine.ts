@@ -102,14 +102,14 @@ function faultsOf(
   if (stack === undefined) return [`${kind} ${name}: it needs the label ${STACK_LABEL} with one of ${scope.join(', ')}`]
   checkInScope(scope, stack)
   if (kind === 'service' && isOnlyScaled(before as Service | undefined, object as Service)) return []
-  const owner = new Ownership(view, scope, stack)
-  const nameFault = before === undefined ? owner.nameFault(name) : undefined
+  const ownership = new Ownership(view, scope, stack)
+  const nameFault = before === undefined ? ownership.nameFault(name) : undefined
   const faults = [
     ...(nameFault === undefined ? [] : [`its name ${nameFault}`]),
     ...refusedFields(FIELDS[kind], spec).map(fault => fault.replace(/^task\.(container\.(host\.)?)?/, '')),
     ...(kind === 'secret' && isBackupSecret(view, name) ? ['backups take their settings from it'] : []),
     ...(kind === 'service'
-      ? serviceFaults(owner, { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins })
+      ? serviceFaults(ownership, { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins })
       : []),
   ]
   return faults.map(fault => `${kind} ${name}: ${fault}`)

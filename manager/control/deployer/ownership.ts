@@ -23,10 +23,10 @@ export class Ownership {
   }
 
   isOwn(object: Labelled | undefined): boolean {
-    return this.hasStack(stackOf(object?.spec?.annotations))
+    return this.ownsStack(stackOf(object?.spec?.annotations))
   }
 
-  hasStack(name: string | undefined): boolean {
+  ownsStack(name: string | undefined): boolean {
     return isInScope(this.#scope, name)
   }
 
@@ -35,7 +35,7 @@ export class Ownership {
   }
 
   /** Whether the deployer owns the service. If the service does not exist, its name decides. */
-  hasService(name: string): boolean {
+  ownsService(name: string): boolean {
     const service = this.view.findByName('service', name)
     return service === undefined ? this.nameFault(name) === undefined : this.isOwn(service)
   }
@@ -65,11 +65,11 @@ export class Ownership {
   }
 
   /** The hint for error messages about an object that the deployer does not own. */
-  get toShare(): string {
-    return `an admin can give it ${this.label}`
+  get sharingHint(): string {
+    return `an admin can give it ${this.sharingLabelText}`
   }
 
-  get label(): string {
+  get sharingLabelText(): string {
     return `the label ${SHARED_WITH}=${this.stack}`
   }
 }

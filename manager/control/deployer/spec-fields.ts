@@ -11,21 +11,22 @@ export interface FieldTable {
 }
 type Texts = Readonly<Record<string, string>>
 
-const all = (decision: Decision, fields: string): FieldTable =>
+const forFields = (decision: Decision, fields: string): FieldTable =>
   Object.fromEntries(fields.split(' ').map(field => [field, decision]))
 const oneOf =
   (...values: readonly string[]) =>
   (value: string) =>
     values.includes(value) || `only ${values.join(', ')}`
-const each = (pattern: RegExp, instead: string) => (values: readonly string[]) => {
+const valuesMatching = (pattern: RegExp, instead: string) => (values: readonly string[]) => {
   const refused = values.find(value => !pattern.test(value))
   return refused === undefined || `not ${refused}, ${instead}`
 }
-const keys = (pattern: RegExp, instead: string) => (texts: Texts) => each(pattern, instead)(Object.keys(texts))
+const keysMatching = (pattern: RegExp, instead: string) => (texts: Texts) =>
+  valuesMatching(pattern, instead)(Object.keys(texts))
 
 /** Labels that the cluster acts on must be on the allowlist `known`. All other labels are allowed. */
 const labels = (known: string) =>
-  keys(new RegExp(`^(?!(shoal|swarm|traefik|com\\.docker)\\.)|^(${known})$`, 'i'), 'which needs an admin')
+  keysMatching(new RegExp(`^(?!(shoal|swarm|traefik|com\\.docker)\\.)|^(${known})$`, 'i'), 'which needs an admin')
 const STACK_LABELS = 'com\\.docker\\.stack\\.(namespace|image)'
 const VOLUME_LABELS = 'shoal\\.volume\\.(follow|single-writer|copies|every|freeze|failover|before|after|backup(\\..*)?)'
 const SERVICE_LABELS = [
@@ -52,62 +53,72 @@ const DEFAULT_CAPABILITIES = new RegExp(
 const TMPFS_OPTION = /^((size|mode|uid|gid|nr_inodes)=\w+%?|r[ow]|(no)?exec|nosuid|nodev|noatime|)$/
 /** Ports that the hosts and the cluster use. Publishing one would take it over on every node. */
 const CLUSTER_PORTS = [2375, 2376, 2377, 4787, 4788, 4789, 7443, 7946]
-const isFreePort = (port: number): boolean => (port >= 1024 ? !CLUSTER_PORTS.includes(port) : [80, 443].includes(port))
+const isAllowedPort = (port: number): boolean =>
+  port >= 1024 ? !CLUSTER_PORTS.includes(port) : [80, 443].includes(port)
 
-const UPDATE = all('allowed', 'parallelism delayNs failureAction monitorNs maxFailureRatio order')
-const RESOURCES = { ...all('allowed', 'nanoCpus memoryBytes pids'), generic: 'refused' } as const
-const FILE = all('allowed', 'name uid gid mode')
-const HOOK = { ...all('allowed', 'command user workingDir env'), privileged: 'refused' } as const
+const UPDATE = forFields('allowed', 'parallelism delayNs failureAction monitorNs maxFailureRatio order')
+const RESOURCES = { ...forFields('allowed', 'nanoCpus memoryBytes pids'), generic: 'refused' } as const
+const FILE = forFields('allowed', 'name uid gid mode')
+const HOOK = { ...forFields('allowed', 'command user workingDir env'), privileged: 'refused' } as const
 const TEMPLATING = { name: oneOf('golang'), options: 'refused' } as const
-const ATTACHMENT = all('allowed', 'target aliases addresses driverOptions')
+const ATTACHMENT = forFields('allowed', 'target aliases addresses driverOptions')
 
 const MOUNT: FieldTable = {
   type: oneOf('volume', 'tmpfs', 'image'),
-  ...all('allowed', 'source target readOnly consistency imageSubpath'),
+  ...forFields('allowed', 'source target readOnly consistency imageSubpath'),
   bind: 'refused',
   volume: {
-    ...all('allowed', 'noCopy subpath'),
+    ...forFields('allowed', 'noCopy subpath'),
     labels: labels(`${STACK_LABELS}|${VOLUME_LABELS}|shoal\\.preview`),
     driver: { name: oneOf('local'), options: 'refused' },
   },
-  tmpfs: { ...all('allowed', 'sizeBytes mode'), options: each(TMPFS_OPTION, 'only options of the file system') },
+  tmpfs: {
+    ...forFields('allowed', 'sizeBytes mode'),
+    options: valuesMatching(TMPFS_OPTION, 'only options of the file system'),
+  },
 }
 
 const HOST: FieldTable = {
-  ...all('allowed', 'shmSize cpuShares cpuPeriod cpuQuota cpusetCpus cpusetMems cpuCount cpuPercent blkioWeight'),
-  ...all('allowed', 'storageOpt domainname exposedPorts aliases hostIps'),
-  ...all('refused', 'privileged devices deviceCgroupRules deviceRequests pidMode utsMode usernsMode cgroupParent'),
-  ...all('refused', 'cpuRealtimePeriod cpuRealtimeRuntime oomKillDisable annotations runtime blkioWeightDevice'),
-  ...all('refused', 'blkioDeviceReadBps blkioDeviceWriteBps blkioDeviceReadIops blkioDeviceWriteIops'),
+  ...forFields('allowed', 'shmSize cpuShares cpuPeriod cpuQuota cpusetCpus cpusetMems cpuCount cpuPercent blkioWeight'),
+  ...forFields('allowed', 'storageOpt domainname exposedPorts aliases hostIps'),
+  ...forFields(
+    'refused',
+    'privileged devices deviceCgroupRules deviceRequests pidMode utsMode usernsMode cgroupParent',
+  ),
+  ...forFields('refused', 'cpuRealtimePeriod cpuRealtimeRuntime oomKillDisable annotations runtime blkioWeightDevice'),
+  ...forFields('refused', 'blkioDeviceReadBps blkioDeviceWriteBps blkioDeviceReadIops blkioDeviceWriteIops'),
   ipcMode: oneOf('private', 'none'),
   cgroupnsMode: oneOf('private'),
   networkMode: oneOf('none'),
-  securityOpt: each(/^no-new-privileges([=:]true)?$/, 'only no-new-privileges'),
+  securityOpt: valuesMatching(/^no-new-privileges([=:]true)?$/, 'only no-new-privileges'),
   tmpfs: (mounts: Texts) =>
-    each(TMPFS_OPTION, 'only options of the file system')(Object.values(mounts).join().split(',')),
+    valuesMatching(TMPFS_OPTION, 'only options of the file system')(Object.values(mounts).join().split(',')),
   postStart: HOOK,
   preStop: HOOK,
 }
 
 const CONTAINER: FieldTable = {
-  ...all('allowed', 'image command args hostname env dir user groups tty openStdin readOnly stopSignal hosts init'),
-  ...all('allowed', 'stopGracePeriodNs capabilityDrop registryAuth'),
+  ...forFields(
+    'allowed',
+    'image command args hostname env dir user groups tty openStdin readOnly stopSignal hosts init',
+  ),
+  ...forFields('allowed', 'stopGracePeriodNs capabilityDrop registryAuth'),
   labels: labels(`${STACK_LABELS}|shoal\\.(preview|http(\\..*)?)|traefik\\..*`),
   mounts: MOUNT,
-  healthcheck: all('allowed', 'test intervalNs timeoutNs retries startPeriodNs startIntervalNs'),
-  dnsConfig: all('allowed', 'nameservers search options'),
-  secrets: { ...all('allowed', 'secretId secretName'), file: FILE },
-  configs: { ...all('allowed', 'configId configName'), file: FILE, runtime: 'refused' },
+  healthcheck: forFields('allowed', 'test intervalNs timeoutNs retries startPeriodNs startIntervalNs'),
+  dnsConfig: forFields('allowed', 'nameservers search options'),
+  secrets: { ...forFields('allowed', 'secretId secretName'), file: FILE },
+  configs: { ...forFields('allowed', 'configId configName'), file: FILE, runtime: 'refused' },
   privileges: {
-    ...all('refused', 'credentialSpecConfig credentialSpecFile credentialSpecRegistry seccompProfile'),
-    ...all('refused', 'selinuxUser selinuxRole selinuxType selinuxLevel selinuxDisable'),
+    ...forFields('refused', 'credentialSpecConfig credentialSpecFile credentialSpecRegistry seccompProfile'),
+    ...forFields('refused', 'selinuxUser selinuxRole selinuxType selinuxLevel selinuxDisable'),
     seccompMode: oneOf('default'),
     apparmorMode: oneOf('default'),
     noNewPrivileges: 'allowed',
   },
-  sysctls: keys(/^(net\.|fs\.mqueue\.|kernel\.(shm|msg|sem))/, "which is not the container's own"),
-  capabilityAdd: each(DEFAULT_CAPABILITIES, 'only capabilities that containers have by default'),
-  ulimits: all('allowed', 'name soft hard'),
+  sysctls: keysMatching(/^(net\.|fs\.mqueue\.|kernel\.(shm|msg|sem))/, "which is not the container's own"),
+  capabilityAdd: valuesMatching(DEFAULT_CAPABILITIES, 'only capabilities that containers have by default'),
+  ulimits: forFields('allowed', 'name soft hard'),
   isolation: oneOf('default'),
   oomScoreAdj: (value: number) => value >= 0 || 'no negative values',
   host: HOST,
@@ -118,17 +129,20 @@ export const SERVICE_FIELDS: FieldTable = {
   task: {
     container: CONTAINER,
     attachment: 'refused',
-    resources: { limits: RESOURCES, reservations: RESOURCES, ...all('allowed', 'swapBytes memorySwappiness') },
-    restart: all('allowed', 'condition delayNs attemptsMax windowNs'),
+    resources: { limits: RESOURCES, reservations: RESOURCES, ...forFields('allowed', 'swapBytes memorySwappiness') },
+    restart: forFields('allowed', 'condition delayNs attemptsMax windowNs'),
     placement: {
-      ...all('allowed', 'constraints replicasMax'),
+      ...forFields('allowed', 'constraints replicasMax'),
       preferences: { spreadDescriptor: 'allowed' },
-      platforms: all('allowed', 'architecture os'),
+      platforms: forFields('allowed', 'architecture os'),
     },
     // Other log drivers connect from the host's network, or to the host's sockets.
     logDriver: {
       name: oneOf('json-file', 'local', 'none'),
-      options: keys(/^(max-(size|file|buffer-size)|compress|mode|tag|(labels|env)(-regex)?)$/, 'which needs an admin'),
+      options: keysMatching(
+        /^(max-(size|file|buffer-size)|compress|mode|tag|(labels|env)(-regex)?)$/,
+        'which needs an admin',
+      ),
     },
     networks: ATTACHMENT,
     forceUpdate: 'allowed',
@@ -136,16 +150,16 @@ export const SERVICE_FIELDS: FieldTable = {
   },
   replicated: { replicas: 'allowed' },
   global: {},
-  replicatedJob: all('allowed', 'maxConcurrent totalCompletions'),
+  replicatedJob: forFields('allowed', 'maxConcurrent totalCompletions'),
   globalJob: {},
   update: UPDATE,
   rollback: UPDATE,
   endpoint: {
     mode: 'allowed',
     ports: {
-      ...all('allowed', 'name protocol targetPort'),
+      ...forFields('allowed', 'name protocol targetPort'),
       publishedPort: (port: number) =>
-        isFreePort(port) || 'only 80, 443, and ports from 1024 that the cluster does not use itself',
+        isAllowedPort(port) || 'only 80, 443, and ports from 1024 that the cluster does not use itself',
       publishMode: oneOf('ingress'),
     },
   },
@@ -156,17 +170,17 @@ export const NETWORK_FIELDS: FieldTable = {
   annotations: OBJECT_ANNOTATIONS,
   driver: {
     name: oneOf('overlay'),
-    options: keys(
+    options: keysMatching(
       new RegExp(`^(encrypted|com\\.docker\\.network\\.driver\\.mtu|${ISOLATION_OPTION})$`),
       'which needs an admin',
     ),
   },
   ipam: {
     driver: { name: oneOf('default'), options: 'refused' },
-    configs: all('allowed', 'subnet range gateway reserved'),
+    configs: forFields('allowed', 'subnet range gateway reserved'),
   },
-  ...all('allowed', 'internal attachable ipv6Enabled ipv4Disabled'),
-  ...all('refused', 'ingress configOnly configFrom'),
+  ...forFields('allowed', 'internal attachable ipv6Enabled ipv4Disabled'),
+  ...forFields('refused', 'ingress configOnly configFrom'),
 }
 
 export const CONFIG_FIELDS: FieldTable = { annotations: OBJECT_ANNOTATIONS, data: 'allowed', templating: TEMPLATING }

@@ -29,7 +29,7 @@ interface OpenStream<Req, Res> {
  */
 export class RepeatedCall<Req, Res> implements Disposable {
   readonly #options: RepeatedCallOptions<Req, Res>
-  #open: OpenStream<Req, Res> | undefined
+  #currentStream: OpenStream<Req, Res> | undefined
   #serverHasStream = true
 
   constructor(options: RepeatedCallOptions<Req, Res>) {
@@ -42,9 +42,9 @@ export class RepeatedCall<Req, Res> implements Disposable {
     const { client, unary, signal, timeoutMs } = this.#options
     signal.throwIfAborted()
     if (!this.#serverHasStream) return client.unary(unary, request, { signal, timeoutMs })
-    const isReused = this.#open !== undefined
+    const isReused = this.#currentStream !== undefined
     try {
-      return await this.#exchange((this.#open ??= this.#openStream()), request)
+      return await this.#exchange((this.#currentStream ??= this.#openStream()), request)
     } catch (error) {
       this.#close(error)
       // The stream may have ended while it was idle, or lead over a connection that is no longer trusted.
@@ -82,8 +82,8 @@ export class RepeatedCall<Req, Res> implements Disposable {
   }
 
   #close(reason: unknown): void {
-    const open = this.#open
-    this.#open = undefined
+    const open = this.#currentStream
+    this.#currentStream = undefined
     open?.end.abort(reason)
     open?.requests.close()
     void open?.responses.return?.(undefined)

@@ -18,7 +18,7 @@ import type { Config, Secret, Task } from '../generated/objects.ts'
 const DIGEST_LENGTH = 24
 
 /** Memoized, because these parts are large, and many nodes share the same objects. */
-const SHARED = {
+const MEMOIZED_DIGESTS = {
   secret: memoize((secret: Secret) => digest(encode('Assignment', { secret }))),
   config: memoize((config: Config) => digest(encode('Assignment', { config }))),
   endpoints: memoize((endpoints: NetworkTable['endpoints']) => digest(encode('NetworkTable', { endpoints }))),
@@ -28,11 +28,15 @@ const SHARED = {
 /** A network's digest covers only its lists. The rest is always sent, because each leader has its own revisions. */
 export function assignmentDigest({ task, secret, config, network }: Assignment): string {
   if (task !== undefined) return taskDigest(task)
-  if (secret !== undefined) return SHARED.secret(secret)
-  if (config !== undefined) return SHARED.config(config)
+  if (secret !== undefined) return MEMOIZED_DIGESTS.secret(secret)
+  if (config !== undefined) return MEMOIZED_DIGESTS.config(config)
   if (network === undefined) return ''
   const { networkId, nodes, endpoints, services } = network
-  return digest(encode('NetworkTable', { networkId, nodes })) + SHARED.endpoints(endpoints) + SHARED.services(services)
+  return (
+    digest(encode('NetworkTable', { networkId, nodes })) +
+    MEMOIZED_DIGESTS.endpoints(endpoints) +
+    MEMOIZED_DIGESTS.services(services)
+  )
 }
 
 /** On the leader: reduces a complete set to what the node lacks. */

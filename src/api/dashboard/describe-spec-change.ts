@@ -39,13 +39,13 @@ export function listServiceChanges(present: ServiceSpec, target: ServiceSpec): r
   const isSameTag = imageOf(present) === imageOf(target)
   const image = (spec: ServiceSpec): string =>
     isSameTag ? shortDigests(spec.task?.container?.image ?? '') : imageOf(spec)
-  const line = (name: string, of: (spec: ServiceSpec) => string | number): readonly string[] =>
-    of(present) === of(target) ? [] : [`${name}: ${of(present)} → ${of(target)}`]
+  const line = (name: string, valueOf: (spec: ServiceSpec) => string | number): readonly string[] =>
+    valueOf(present) === valueOf(target) ? [] : [`${name}: ${valueOf(present)} → ${valueOf(target)}`]
   return [...line('image', image), ...line('replicas', replicasOf), ...changedParts(present, target)]
 }
 
 function changedParts(old: ServiceSpec, spec: ServiceSpec): readonly string[] {
-  return PARTS.filter(([, of]) => !isDeepStrictEqual(of(old), of(spec))).map(([name]) => name)
+  return PARTS.filter(([, valueOf]) => !isDeepStrictEqual(valueOf(old), valueOf(spec))).map(([name]) => name)
 }
 
 /** The image without its digest, if it has a tag. */

@@ -62,10 +62,11 @@ function nodeTexts({ action, object: node, old }: Change<Node>): readonly Text[]
   if (old === undefined || node.description === undefined) return []
   if (old.description === undefined) return [[`joined as a ${node.spec?.role ?? node.role}`, 'good']]
   const texts: Text[] = [[describeNodeChange(old.spec, node.spec), 'change']]
-  const [before, now] = [old.status?.state, node.status?.state]
+  const [before, after] = [old.status?.state, node.status?.state]
   // `unknown` and `disconnected` are the short states of all nodes during a change of leader.
-  if (now === 'down' && before !== 'down') texts.push([`is down: ${node.status?.message || 'no heartbeat'}`, 'failure'])
-  if (now === 'ready' && before === 'down') texts.push(['is ready again', 'good'])
+  if (after === 'down' && before !== 'down')
+    texts.push([`is down: ${node.status?.message || 'no heartbeat'}`, 'failure'])
+  if (after === 'ready' && before === 'down') texts.push(['is ready again', 'good'])
   return texts
 }
 

@@ -81,7 +81,7 @@ export function serviceRow(service: Service): ServiceRow {
     ...(mode === 'replicated' && spec?.replicated !== undefined && { replicas: replicasOf(spec) }),
     ...(hasRuns(service) && { hasRuns: true }),
     ...(isStopped(spec) && { isStopped: true }),
-    ...(writesData(spec) && { writesData: true }),
+    ...(mayShareDataUnsafely(spec) && { writesData: true }),
     ports: (service.endpoint?.ports ?? spec?.endpoint?.ports ?? []).map(portText),
     reserved: resourcesOf(spec?.task?.resources?.reservations),
     limit: resourcesOf(spec?.task?.resources?.limits),
@@ -99,7 +99,7 @@ function isStopped(spec: ServiceSpec | undefined): boolean {
   return spec?.annotations?.labels[STOPPED_LABEL] !== undefined && spec.replicated?.replicas === 0
 }
 
-function writesData(spec: ServiceSpec | undefined): boolean {
+function mayShareDataUnsafely(spec: ServiceSpec | undefined): boolean {
   const isShared = dataMountsOf(spec?.task?.container).some(({ source }) => !source.includes('.Task.'))
   return isShared && !allowsSeveralWriters(spec?.annotations?.labels)
 }

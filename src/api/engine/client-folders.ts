@@ -33,7 +33,7 @@ export interface FileTransfer extends Disposable {
    * @param id the file's index in the list
    * @param bytesMax bytes beyond this limit are dropped
    */
-  ask(id: number, bytesMax: number): FileContents
+  requestContents(id: number, bytesMax: number): FileContents
 }
 
 /**

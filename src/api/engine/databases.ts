@@ -130,14 +130,14 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   const byCommand = PRODUCTS.find(({ name, server }) => name === reported || programs.some(each => server.test(each)))
   const byImage = productOfImage(image)
   // A template's variables are the user's, and a shared env_file gives REDIS_VERSION to every service.
-  const hasOwnEntrypoint = /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
-  const byBase = PRODUCTS.find(each => hasOwnEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
-  const product = byCommand ?? byImage ?? byBase ?? PRODUCTS.find(each => ownTargetsOf(each, mounts).length > 0)
+  const hasOfficialEntrypoint = /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
+  const byBase = PRODUCTS.find(each => hasOfficialEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
+  const product = byCommand ?? byImage ?? byBase ?? PRODUCTS.find(each => distinctiveTargetsOf(each, mounts).length > 0)
   const data = product && locateData(product, workload, command)
   if (product === undefined || data === undefined) return undefined
   // The official entrypoints pass a command that begins with an option to the server.
-  const isDefault = (entrypoint.length === 0 || hasOwnEntrypoint) && (args[0] ?? '-').startsWith('-')
-  const runsImageServer = (byImage ?? byBase) !== undefined && isDefault && !WITHOUT_DATA.test(command)
+  const runsDefaultCommand = (entrypoint.length === 0 || hasOfficialEntrypoint) && (args[0] ?? '-').startsWith('-')
+  const runsImageServer = (byImage ?? byBase) !== undefined && runsDefaultCommand && !WITHOUT_DATA.test(command)
   return { name: product.name, ...data, isServer: byCommand !== undefined || runsImageServer }
 }
 
@@ -179,7 +179,8 @@ function locateData<M extends WritableMount>(
 ): Pick<Database<M>, 'mount' | 'files'> | undefined {
   const chosen = product.folderSetting?.exec([command, ...env].join(' ').replaceAll('{{ ', '{{'))?.[1]
   const innermostFirst = mounts.toSorted((a, b) => b.target.length - a.target.length)
-  const folders = chosen === undefined ? [...product.folders, ...ownTargetsOf(product, mounts)] : [cleanPath(chosen)]
+  const folders =
+    chosen === undefined ? [...product.folders, ...distinctiveTargetsOf(product, mounts)] : [cleanPath(chosen)]
   for (const folder of folders) {
     const mount = innermostFirst.find(({ target }) => `${folder}/`.startsWith(`${cleanPath(target)}/`))
     if (mount === undefined) continue
@@ -192,7 +193,7 @@ function locateData<M extends WritableMount>(
   return undefined
 }
 
-function ownTargetsOf({ ownTarget }: Product, mounts: readonly WritableMount[]): readonly string[] {
+function distinctiveTargetsOf({ ownTarget }: Product, mounts: readonly WritableMount[]): readonly string[] {
   return mounts.map(({ target }) => cleanPath(target)).filter(target => ownTarget?.test(target))
 }
 

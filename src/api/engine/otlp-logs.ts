@@ -2,7 +2,7 @@
 import protobuf from 'protobufjs'
 
 const FIXED64 = 1
-const LENGTH = 2
+const LENGTH_DELIMITED = 2
 const TEXT_MAX = 500
 
 export type OtlpAttributes = Readonly<Record<string, string>>
@@ -22,16 +22,16 @@ export interface OtlpExport {
 /** An ExportLogsServiceRequest. */
 export function encodeOtlpExport({ resource, scope, records }: OtlpExport): Uint8Array {
   const writer = protobuf.Writer.create()
-  begin(writer, 1) // resource_logs
-  attributes(begin(writer, 1), 1, resource).ldelim() // resource
-  begin(writer, 2) // scope_logs
-  text(text(begin(writer, 1), 1, scope.name), 2, scope.version).ldelim() // scope
+  beginMessage(writer, 1) // resource_logs
+  writeAttributes(beginMessage(writer, 1), 1, resource).ldelim() // resource
+  beginMessage(writer, 2) // scope_logs
+  writeText(writeText(beginMessage(writer, 1), 1, scope.name), 2, scope.version).ldelim() // scope
   for (const record of records) {
-    begin(writer, 2) // log_records
-    time(writer, 1, record.atNs) // time_unix_nano
-    text(begin(writer, 5), 1, record.body).ldelim() // body
-    attributes(writer, 6, record.attributes)
-    time(writer, 11, record.atNs).ldelim() // observed_time_unix_nano
+    beginMessage(writer, 2) // log_records
+    writeTime(writer, 1, record.atNs) // time_unix_nano
+    writeText(beginMessage(writer, 5), 1, record.body).ldelim() // body
+    writeAttributes(writer, 6, record.attributes)
+    writeTime(writer, 11, record.atNs).ldelim() // observed_time_unix_nano
   }
   return writer.ldelim().ldelim().finish()
 }
@@ -49,15 +49,15 @@ export function decodeOtlpStatus(bytes: Uint8Array): string {
   return textOf(fieldsOf(bytes).get(2))
 }
 
-function begin(writer: protobuf.Writer, field: number): protobuf.Writer {
-  return writer.uint32((field << 3) | LENGTH).fork()
+function beginMessage(writer: protobuf.Writer, field: number): protobuf.Writer {
+  return writer.uint32((field << 3) | LENGTH_DELIMITED).fork()
 }
 
-function text(writer: protobuf.Writer, field: number, value: string): protobuf.Writer {
-  return writer.uint32((field << 3) | LENGTH).string(value)
+function writeText(writer: protobuf.Writer, field: number, value: string): protobuf.Writer {
+  return writer.uint32((field << 3) | LENGTH_DELIMITED).string(value)
 }
 
-function time(writer: protobuf.Writer, field: number, ns: bigint): protobuf.Writer {
+function writeTime(writer: protobuf.Writer, field: number, ns: bigint): protobuf.Writer {
   return writer
     .uint32((field << 3) | FIXED64)
     .fixed32(Number(ns & 0xffffffffn))
@@ -65,10 +65,10 @@ function time(writer: protobuf.Writer, field: number, ns: bigint): protobuf.Writ
 }
 
 /** KeyValues whose values are strings. */
-function attributes(writer: protobuf.Writer, field: number, values: OtlpAttributes): protobuf.Writer {
+function writeAttributes(writer: protobuf.Writer, field: number, values: OtlpAttributes): protobuf.Writer {
   for (const [key, value] of Object.entries(values)) {
-    text(begin(writer, field), 1, key)
-    text(begin(writer, 2), 1, value).ldelim().ldelim()
+    writeText(beginMessage(writer, field), 1, key)
+    writeText(beginMessage(writer, 2), 1, value).ldelim().ldelim()
   }
   return writer
 }
@@ -80,7 +80,7 @@ function fieldsOf(bytes: Uint8Array): ReadonlyMap<number, number | Uint8Array> {
   try {
     while (reader.pos < reader.len) {
       const tag = reader.uint32()
-      if ((tag & 7) === LENGTH) fields.set(tag >>> 3, reader.bytes())
+      if ((tag & 7) === LENGTH_DELIMITED) fields.set(tag >>> 3, reader.bytes())
       else if ((tag & 7) === 0) fields.set(tag >>> 3, reader.uint32())
       else reader.skipType(tag & 7)
     }

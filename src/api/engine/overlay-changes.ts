@@ -39,9 +39,9 @@ export function tableChanges<T extends OverlayTable>(parts: { readonly from: T; 
     ...to,
     changes: {
       since: from.revision,
-      goneEndpoints: gone(from.endpoints, to.endpoints, KEYS.endpoints),
-      goneNodes: gone(from.nodes, to.nodes, KEYS.nodes),
-      goneServices: gone(from.services, to.services, KEYS.services),
+      goneEndpoints: removedKeys(from.endpoints, to.endpoints, KEYS.endpoints),
+      goneNodes: removedKeys(from.nodes, to.nodes, KEYS.nodes),
+      goneServices: removedKeys(from.services, to.services, KEYS.services),
     },
   }
 }
@@ -83,9 +83,9 @@ function difference<I>(
   return { before: [...before.values()], after }
 }
 
-function gone<I>(from: readonly I[], to: readonly I[], keyOf: (item: I) => string): readonly string[] {
-  const there = new Set(to.map(keyOf))
-  return from.map(keyOf).filter(key => !there.has(key))
+function removedKeys<I>(from: readonly I[], to: readonly I[], keyOf: (item: I) => string): readonly string[] {
+  const remainingKeys = new Set(to.map(keyOf))
+  return from.map(keyOf).filter(key => !remainingKeys.has(key))
 }
 
 function merged<I>(
@@ -96,13 +96,13 @@ function merged<I>(
 ): readonly I[] {
   if (changed.length === 0 && goneKeys.length === 0) return from
   const next = new Map(changed.map(item => [keyOf(item), item]))
-  const without = new Set(goneKeys)
+  const removed = new Set(goneKeys)
   const kept: I[] = []
   for (const item of from) {
     const key = keyOf(item)
     const replacement = next.get(key)
     if (replacement !== undefined) next.delete(key)
-    if (!without.has(key)) kept.push(replacement ?? item)
+    if (!removed.has(key)) kept.push(replacement ?? item)
   }
   return next.size === 0 ? kept : [...kept, ...next.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
 }

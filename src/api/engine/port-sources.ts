@@ -18,8 +18,8 @@ export function portSourceLabels(labels: Labels | undefined): Labels {
 
 /** The labels that restrict one of these published ports. */
 export function labelsForPorts(labels: Labels | undefined, publishedPorts: readonly number[]): Labels {
-  const isMeant = (name: string): boolean => publishedPorts.some(port => (portOfLabel(name) ?? port) === port)
-  return Object.fromEntries(Object.entries(portSourceLabels(labels)).filter(([name]) => isMeant(name)))
+  const appliesToPorts = (name: string): boolean => publishedPorts.some(port => (portOfLabel(name) ?? port) === port)
+  return Object.fromEntries(Object.entries(portSourceLabels(labels)).filter(([name]) => appliesToPorts(name)))
 }
 
 /** The port that a label is for; undefined if it is for all. */

@@ -13,7 +13,7 @@ export function jobsAmong(services: readonly Service[]): ReadonlySet<string | un
  * The jobs of `shoal up` that are named, or whose failure blocks a named service. As in manager/start-order, a failed
  * optional job blocks nothing, but the jobs that an optional dependency itself requires still do.
  */
-export function jobsBehind(services: readonly Service[], names: readonly string[]): readonly Service[] {
+export function jobsRequiredBy(services: readonly Service[], names: readonly string[]): readonly Service[] {
   const byName = new Map(services.map(service => [service.Spec?.Name, service]))
   const reachable = new Set(names)
   const required = new Set(names)

@@ -82,9 +82,9 @@ export function supports(node: Described | undefined, ability: Ability): boolean
 export function refuseUnsupported(node: Described, networks: () => readonly Network[] = () => []): void {
   if (node.description === undefined || capabilityOf(node) >= CAPABILITY) return
   const isEnlarged = networks().some(({ state }) => (state?.ipam?.configs.length ?? 0) > 1)
-  const least = isEnlarged ? capabilityFor('ingress-changes') : CAPABILITY_MIN
-  if (capabilityOf(node) >= least) return
-  const message = `the managers admit nodes with ${versionNeeded(least)}: upgrade this node`
+  const requiredCapability = isEnlarged ? capabilityFor('ingress-changes') : CAPABILITY_MIN
+  if (capabilityOf(node) >= requiredCapability) return
+  const message = `the managers admit nodes with ${versionNeeded(requiredCapability)}: upgrade this node`
   throw new ShoalError('failed-precondition', 'node-too-old', message)
 }
 

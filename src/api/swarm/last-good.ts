@@ -57,11 +57,11 @@ export function lastGoodAfterRestart(service: Service): LastGood {
 
 /** Whether the specs describe the same version: a change from one to the other needs no new tasks. */
 export function haveSameTasks(a: ServiceSpec | undefined, b: ServiceSpec | undefined): boolean {
-  return isSameData(versionOf(a), versionOf(b))
+  return isSameData(taskDefiningParts(a), taskDefiningParts(b))
 }
 
 /** Registry credentials do not count, since pipelines send new ones with each deployment. */
-function versionOf(spec: ServiceSpec | undefined): unknown {
+function taskDefiningParts(spec: ServiceSpec | undefined): unknown {
   const task = spec?.task && plainTaskSpec(spec.task)
   return {
     task: { ...task, container: { ...task?.container, registryAuth: '' } },

@@ -9,12 +9,12 @@ const MASK = '***'
 
 /** The values to mask, the longest first, since one may contain another. @param files contents of the task's secrets */
 export function secretValues(files: readonly (Uint8Array | undefined)[], env: readonly string[]): readonly string[] {
-  const assigned = (line: string): readonly string[] => {
+  const assignedSecretsIn = (line: string): readonly string[] => {
     const [, name = '', value = ''] = /^([^=:]*)[=:](.*)$/s.exec(line) ?? []
     return SECRET_NAME.test(name) ? value.replace(/^\s*["']|["'],?$/g, '').split('\n') : []
   }
   const lines = files.flatMap(file => new TextDecoder().decode(file).split('\n')).map(line => line.trim())
-  return [...lines, ...[...lines, ...env].flatMap(assigned)]
+  return [...lines, ...[...lines, ...env].flatMap(assignedSecretsIn)]
     .map(plainOutput)
     .filter(value => value.length >= SECRET_LENGTH_MIN)
     .sort((a, b) => b.length - a.length)

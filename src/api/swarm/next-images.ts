@@ -8,7 +8,7 @@ export function nextImagesOf(service: Service, task: Task, node: Node | undefine
   if (node?.spec?.availability !== 'active' || service.specVersion === task.specVersion) return []
   // A node that is short of space fetches an image only when a task needs it.
   if (!isTaskLive(task) || !isTaskDesired(task) || node.description?.diskPressure !== undefined) return []
-  const own = imagesOfTask(task.spec)
-  const next = imagesOfTask(service.spec?.task).filter(image => !own.includes(image))
+  const currentImages = imagesOfTask(task.spec)
+  const next = imagesOfTask(service.spec?.task).filter(image => !currentImages.includes(image))
   return next.length > 0 && nodeMeetsConstraints(service.spec?.task?.placement?.constraints, node) ? next : []
 }

@@ -39,7 +39,7 @@ export function parseConstraint(text: string): Constraint {
   const [, body = text, place = ''] = WITHIN.exec(text) ?? []
   const within = place.trim()
   const parsed = parseDocker(body) ?? parseList(body) ?? parseComparison(body)
-  if (parsed === undefined) throw withoutOperator(text)
+  if (parsed === undefined) throw missingOperatorError(text)
   if (body !== text && !LABEL.test(within))
     throw malformed(`'${within}' is invalid after within: it takes node.labels.NAME or engine.labels.NAME`)
   if (isAboutServices(parsed) && !SERVICE_KEY.test(parsed.key))
@@ -48,7 +48,7 @@ export function parseConstraint(text: string): Constraint {
 }
 
 /** A text without blanks, like `node.role=worker`, gets Docker's message verbatim. */
-function withoutOperator(text: string): ShoalError {
+function missingOperatorError(text: string): ShoalError {
   const expected = 'constraint expected one operator from '
   return /^[^\s~]*$/.test(text)
     ? malformed(`${expected}${DOCKER_OPERATORS.join(', ')}`)

@@ -20,10 +20,10 @@ export function recentSeconds(seconds: Iterable<ResponseSecond>): readonly Respo
       byAge.set(second.ageS, { ...sumOf([second, byAge.get(second.ageS) ?? NONE]), ageS: second.ageS })
   const sorted = [...byAge.values()].sort((a, b) => a.ageS - b.ageS)
   const newestS = sorted[0]?.ageS ?? 0
-  let newer = 0
+  let newerResponses = 0
   return sorted.filter(({ ageS, total }) => {
-    const isNeeded = newer < RESPONSES_MIN || ageS < newestS + SPAN_MIN_S
-    newer += total
+    const isNeeded = newerResponses < RESPONSES_MIN || ageS < newestS + SPAN_MIN_S
+    newerResponses += total
     return isNeeded
   })
 }

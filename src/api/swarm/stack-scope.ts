@@ -23,9 +23,9 @@ export function scopeIn(annotations: Annotations | undefined, label: string): St
 
 /** Whether some stack name matches both scopes. */
 export function overlaps(one: StackScope, other: StackScope): boolean {
-  const fits = (scope: StackScope, patterns: StackScope): boolean =>
+  const matchesAny = (scope: StackScope, patterns: StackScope): boolean =>
     patterns.some(pattern => pattern === '*' || isInScope(scope, pattern.replace(/\*$/, '')))
-  return one.length > 0 && other.length > 0 && (fits(one, other) || fits(other, one))
+  return one.length > 0 && other.length > 0 && (matchesAny(one, other) || matchesAny(other, one))
 }
 
 /** @throws ShoalError `out-of-scope` */

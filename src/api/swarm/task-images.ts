@@ -12,11 +12,11 @@ export function imagesOfTask(spec: TaskSpec | undefined): readonly string[] {
  * The credentials for pulling `image`: the task's, but only if `image` is in the same registry as the task's own image.
  */
 export function loginFor(image: string, spec: TaskSpec | undefined): string {
-  const { image: own = '', registryAuth = '' } = spec?.container ?? {}
-  if (image === own || registryAuth === '') return registryAuth
+  const { image: taskImage = '', registryAuth = '' } = spec?.container ?? {}
+  if (image === taskImage || registryAuth === '') return registryAuth
   const domainOf = (name: string): string => splitRepository(parseReference(name).repository).domain
   try {
-    return domainOf(image) === domainOf(own) ? registryAuth : ''
+    return domainOf(image) === domainOf(taskImage) ? registryAuth : ''
   } catch {
     // An image id has no registry.
     return ''

@@ -2,7 +2,7 @@
 
 const ON_REQUEST = 'paused on request'
 const TO_FETCH = 'to fetch the image'
-const FOR_PROOF = 'update waits until a new task has run for'
+const MONITOR_WAIT = 'update waits until a new task has run for'
 const STALL = /due to (no progress for [^:;]+(?:: task (\w+) [^;]*)?)/
 const FAILED_TASK = /of task (\w+)/
 const HTTP_ERRORS = /due to HTTP errors of task (\w+): ([^;]*)/
@@ -25,7 +25,7 @@ export function isPlannedPause(message: string): boolean {
   return message.includes(`${ON_REQUEST} after `)
 }
 
-export function waitsForImage(nodes: string): string {
+export function imageWaitMessage(nodes: string): string {
   return `update waits for ${nodes} ${TO_FETCH}`
 }
 
@@ -34,11 +34,11 @@ export function isWaitForImage(message: string): boolean {
 }
 
 export function waitsForProof(monitor: string): string {
-  return `${FOR_PROOF} ${monitor}`
+  return `${MONITOR_WAIT} ${monitor}`
 }
 
-export function isWaitForProof(message: string): boolean {
-  return message.startsWith(FOR_PROOF)
+export function isWaitForMonitor(message: string): boolean {
+  return message.startsWith(MONITOR_WAIT)
 }
 
 /** @param blocker the task that holds the update up, and its state as a predicate, such as "is still starting" */

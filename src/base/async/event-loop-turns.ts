@@ -8,18 +8,18 @@ const TURNS_MAX = 64
  */
 export function createTurnQueue(later: (work: () => void) => void): () => Promise<void> {
   const waiting: (() => void)[] = []
-  let isTaken = false
+  let isTurnTaken = false
   const next = (): void => {
-    const goOn = waiting.shift()
-    isTaken = goOn !== undefined
-    if (goOn === undefined) return
-    goOn()
+    const resume = waiting.shift()
+    isTurnTaken = resume !== undefined
+    if (resume === undefined) return
+    resume()
     later(next)
   }
   return () =>
     new Promise(resolve => {
       waiting.push(resolve)
-      if (!isTaken) next()
+      if (!isTurnTaken) next()
     })
 }
 

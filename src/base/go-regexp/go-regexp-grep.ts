@@ -29,7 +29,7 @@ const QUANTIFIER = /^(?:[*+?]|\{(\d+)(?:,(\d*))?\})/
 const ANCHORS = new Map(Object.entries({ '^': '^', '\\A': '^', $: '$', '\\z': '$', '\\b': '\\b', '\\B': '\\B' }))
 const NEWLINE = 0x0a
 /** No valid UTF-8 has this byte. */
-const NOTHING = '\xff'
+const NEVER_MATCHES = '\xff'
 const CONTINUATION_BYTE: Range = [0x80, 0xbf]
 const ANY_MULTIBYTE: readonly (readonly Range[])[] = [
   [[0xc2, 0xdf], CONTINUATION_BYTE],
@@ -78,16 +78,16 @@ class PatternReader {
   }
 
   /** Alternatives, up to the closing parenthesis. */
-  choices(foldsAtFirst: boolean): Term {
-    let folds = foldsAtFirst
+  choices(foldsCaseAtStart: boolean): Term {
+    let foldsCase = foldsCaseAtStart
     let terms: Term[] = []
     const choices = [terms]
     for (let token = this.#tokens.pop(); token !== undefined && token !== ')'; token = this.#tokens.pop()) {
       if (token === '|') choices.push((terms = []))
       else if (QUANTIFIER.test(token)) terms.push(repeated(terms.pop(), token))
-      else if (!token.startsWith('(')) terms.push(this.atom(token, folds))
-      else if (token.endsWith(')')) folds = foldsAfter(token, folds)
-      else terms.push(grouped(this.choices(foldsAfter(token, folds))))
+      else if (!token.startsWith('(')) terms.push(this.atom(token, foldsCase))
+      else if (token.endsWith(')')) foldsCase = foldsAfter(token, foldsCase)
+      else terms.push(grouped(this.choices(foldsAfter(token, foldsCase))))
     }
     return {
       source: choices.map(each => each.map(({ source }) => source).join('')).join('|'),
@@ -95,10 +95,10 @@ class PatternReader {
     }
   }
 
-  atom(token: string, folds: boolean): Term {
+  atom(token: string, foldsCase: boolean): Term {
     const anchor = ANCHORS.get(token)
     if (anchor !== undefined) return { source: anchor, size: 0 }
-    const expression = `(?${folds ? 'i' : ''}:${token})`
+    const expression = `(?${foldsCase ? 'i' : ''}:${token})`
     const term = this.#atoms.get(expression) ?? this.#oneOf(rangesOf(expression))
     this.#atoms.set(expression, term)
     return term
@@ -115,7 +115,7 @@ class PatternReader {
       ...(codes.length === 0 ? [] : [asciiClass(codes)]),
       ...multibyte.map(bytes => bytes.map(byteRange).join('')),
     ]
-    const source = multibyte.length === 0 ? (choices[0] ?? NOTHING) : `(${choices.join('|')})`
+    const source = multibyte.length === 0 ? (choices[0] ?? NEVER_MATCHES) : `(${choices.join('|')})`
     return { source, size: 1 + multibyte.flat().length }
   }
 }
@@ -125,9 +125,9 @@ function unquoted(token: string): readonly string[] {
 }
 
 /** @param token opens a group, or sets flags */
-function foldsAfter(token: string, folds: boolean): boolean {
+function foldsAfter(token: string, foldsCase: boolean): boolean {
   const [, on = '', off = ''] = /^\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?[:)]/.exec(token) ?? []
-  return !off.includes('i') && (folds || on.includes('i'))
+  return !off.includes('i') && (foldsCase || on.includes('i'))
 }
 
 function grouped({ source, size }: Term): Term {
@@ -161,8 +161,8 @@ function asciiClass(codes: readonly number[]): string {
   const all = String.fromCharCode(...codes)
   if (all.length === 1) return all.replace(/[\\.[()*+?{|^$]/, '\\$&')
   if (all === '-^') return '[-^]'
-  const only = (character: string): string => (all.includes(character) ? character : '')
-  return `[${only(']')}${all.replace(/[\]^[-]/g, '')}${only('[')}${only('^')}${only('-')}]`
+  const ifPresent = (character: string): string => (all.includes(character) ? character : '')
+  return `[${ifPresent(']')}${all.replace(/[\]^[-]/g, '')}${ifPresent('[')}${ifPresent('^')}${ifPresent('-')}]`
 }
 
 function byteRange([first, last]: Range): string {

@@ -26,7 +26,7 @@ export class FormatReader {
   readonly #format: string
   readonly #values: readonly Value[]
   #at = 0
-  #value = 0
+  #argumentIndex = 0
   #isReordered = false
   constructor(format: string, values: readonly Value[]) {
     this.#format = format
@@ -50,30 +50,30 @@ export class FormatReader {
 
   /** Arguments that the format does not use. */
   unused(): readonly Value[] {
-    return this.#isReordered ? [] : this.#values.slice(this.#value)
+    return this.#isReordered ? [] : this.#values.slice(this.#argumentIndex)
   }
 
   #directive(found: RegExpExecArray): string | FormatArgument {
     const [, flags = '', widthIndex, width, dot, precisionIndex, precision, index, verb = ''] = found
-    let isIndexGood = this.#goTo(widthIndex)
+    let isIndexGood = this.#selectArgument(widthIndex)
     let problems = ''
     let widthValue = this.#size(width)
     if (width !== undefined && (widthValue === undefined || widthValue > WIDTH_MAX || widthValue < -WIDTH_MAX)) {
       problems += '%!(BADWIDTH)'
       widthValue = undefined
     }
-    isIndexGood = this.#goTo(precisionIndex) && isIndexGood
+    isIndexGood = this.#selectArgument(precisionIndex) && isIndexGood
     let precisionValue = dot === undefined ? undefined : precision === undefined ? 0 : this.#size(precision)
     if (precision !== undefined && (precisionValue === undefined || precisionValue > WIDTH_MAX || precisionValue < 0)) {
       problems += '%!(BADPREC)'
       precisionValue = undefined
     }
-    isIndexGood = this.#goTo(index) && isIndexGood
+    isIndexGood = this.#selectArgument(index) && isIndexGood
     if (verb === '') return `${problems}%!(NOVERB)`
     if (verb === '%') return `${problems}%`
     if (!isIndexGood) return `${problems}%!${verb}(BADINDEX)`
-    if (this.#value >= this.#values.length) return `${problems}%!${verb}(MISSING)`
-    const value = this.#values[this.#value++]
+    if (this.#argumentIndex >= this.#values.length) return `${problems}%!${verb}(MISSING)`
+    const value = this.#values[this.#argumentIndex++]
     const allFlags = flags + (widthValue !== undefined && widthValue < 0 ? '-' : '')
     return {
       before: problems,
@@ -88,19 +88,19 @@ export class FormatReader {
   }
 
   /** Applies an argument index as in %[2]d, counted from 1. Returns false if the index is invalid. */
-  #goTo(index: string | undefined): boolean {
+  #selectArgument(index: string | undefined): boolean {
     if (index === undefined) return true
     this.#isReordered = true
     const number = /^\d+$/.test(index) ? Number(index) : 0
     if (number < 1 || number > this.#values.length) return false
-    this.#value = number - 1
+    this.#argumentIndex = number - 1
     return true
   }
 
   /** A width or precision; * takes it from the arguments. */
   #size(source: string | undefined): number | undefined {
     if (source !== '*') return source === undefined ? undefined : Number(source)
-    const value = this.#values[this.#value++]
+    const value = this.#values[this.#argumentIndex++]
     return typeof value === 'bigint' ? Number(value) : undefined
   }
 }

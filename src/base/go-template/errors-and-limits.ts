@@ -31,7 +31,7 @@ export class TemplateBudget {
     if (++this.#steps > this.#limits.steps) throw new TooCostly(`it takes more than ${this.#limits.steps} steps`)
   }
 
-  handle(value: Value): void {
+  chargeFor(value: Value): void {
     this.#characters += weightOf(value)
     if (this.#characters > this.#limits.characters)
       throw new TooCostly(`it handles more than ${this.#limits.characters} characters`)

@@ -22,13 +22,13 @@ interface Variable {
 }
 type Node = Operand | Command | Call
 /** No value was piped in. `undefined` cannot mark this, because it may be piped. */
-const NOTHING = Symbol('nothing')
-type Piped = Value | typeof NOTHING
+const NOT_PIPED = Symbol('nothing')
+type Piped = Value | typeof NOT_PIPED
 interface MethodArguments {
   readonly operands: readonly Operand[]
   readonly piped: Piped
 }
-const NONE: MethodArguments = { operands: [], piped: NOTHING }
+const NO_ARGUMENTS: MethodArguments = { operands: [], piped: NOT_PIPED }
 
 /** Evaluates pipelines, and holds the variables of one run of a template. */
 export class Evaluator {
@@ -68,9 +68,9 @@ export class Evaluator {
 
   pipeline(dot: Value, pipeline: Pipeline): Value {
     this.#node = pipeline
-    let value: Piped = NOTHING
+    let value: Piped = NOT_PIPED
     for (const command of pipeline.commands) value = this.#command(dot, command, value)
-    const result = value === NOTHING || value === null ? undefined : value
+    const result = value === NOT_PIPED || value === null ? undefined : value
     // `range` assigns its variables itself.
     for (const name of pipeline.variables) this.setVariable(name, result, pipeline.isAssignment)
     return result
@@ -89,7 +89,7 @@ export class Evaluator {
         return this.#fields(dot, first, { operands: rest, piped })
       default:
         this.#node = first.kind === 'pipeline' ? this.#node : first
-        if (rest.length > 0 || piped !== NOTHING) this.fail(`can't give argument to non-function ${showNode(first)}`)
+        if (rest.length > 0 || piped !== NOT_PIPED) this.fail(`can't give argument to non-function ${showNode(first)}`)
         if (first.kind === 'nil') this.fail('nil is not a command')
         return this.#operand(dot, first)
     }
@@ -107,15 +107,15 @@ export class Evaluator {
       case 'literal':
         return operand.value
       case 'function':
-        return this.#function(dot, operand, operand, [], NOTHING)
+        return this.#function(dot, operand, operand, [], NOT_PIPED)
       default:
-        return this.#fields(dot, operand, NONE)
+        return this.#fields(dot, operand, NO_ARGUMENTS)
     }
   }
 
   #fields(dot: Value, operand: Operand & { readonly names: readonly string[] }, given: MethodArguments): Value {
     this.#node = operand
-    const hasArguments = given.operands.length > 0 || given.piped !== NOTHING
+    const hasArguments = given.operands.length > 0 || given.piped !== NOT_PIPED
     let value = dot
     if (operand.kind === 'chain') {
       if (operand.of.kind === 'nil') this.fail(`indirection through explicit nil in ${showNode(operand)}`)
@@ -128,7 +128,7 @@ export class Evaluator {
     for (const [at, name] of operand.names.entries()) {
       const isLast = at === operand.names.length - 1
       const item = hasMethod(value, name)
-        ? this.#method(dot, value.methods[name], name, isLast ? given : NONE)
+        ? this.#method(dot, value.methods[name], name, isLast ? given : NO_ARGUMENTS)
         : this.#field(value, name, type, hasArguments && isLast)
       type = value instanceof GoMap && value.elementType === ANY ? ANY : typeOf(item)
       value = item
@@ -157,7 +157,7 @@ export class Evaluator {
 
   #method(dot: Value, call: Methods[string] | undefined, name: string, { operands, piped }: MethodArguments): Value {
     const [first] = operands
-    const count = operands.length + (piped === NOTHING ? 0 : 1)
+    const count = operands.length + (piped === NOT_PIPED ? 0 : 1)
     if (count !== 1 || call === undefined) this.fail(`wrong number of args for ${name}: want 1 got ${count}`)
     const text = first === undefined ? this.#checked(piped as Value, 'string') : this.#argument(dot, first, 'string')
     return call(text as string)
@@ -173,23 +173,23 @@ export class Evaluator {
     this.#node = { kind: 'function', name, at: whole.at }
     const definition = this.#execution.functions[name]
     if (definition === undefined) this.fail(`${quoteText(name)} is not a defined function`)
-    const count = operands.length + (piped === NOTHING ? 0 : 1)
+    const count = operands.length + (piped === NOT_PIPED ? 0 : 1)
     const { parameters, rest } = definition
     const least = rest === undefined ? '' : 'at least '
     if (count < parameters.length || (rest === undefined && count > parameters.length))
       this.fail(`wrong number of args for ${name}: want ${least}${parameters.length} got ${count}`)
     if (name === 'and' || name === 'or') return this.#shortCircuit(dot, name === 'or', operands, piped)
     const args = operands.map((operand, at) => this.#argument(dot, operand, parameters[at] ?? rest ?? ANY))
-    if (piped !== NOTHING) args.push(this.#checked(piped, parameters[count - 1] ?? rest ?? ANY))
+    if (piped !== NOT_PIPED) args.push(this.#checked(piped, parameters[count - 1] ?? rest ?? ANY))
     if (name === 'call') this.#refuseCall(whole, operands[0], args[0])
     return this.#invoke(name, definition, args, whole)
   }
 
   #invoke(name: string, definition: TemplateFunction, args: readonly Value[], whole: Node): Value {
     try {
-      for (const value of args) this.#execution.budget.handle(value)
+      for (const value of args) this.#execution.budget.chargeFor(value)
       const result = definition.call(...args)
-      this.#execution.budget.handle(result)
+      this.#execution.budget.chargeFor(result)
       return result
     } catch (error) {
       if (!(error instanceof CallFailure)) throw error
@@ -205,7 +205,7 @@ export class Evaluator {
       value = this.#argument(dot, operand, ANY)
       if (isTrue(value) === isOr) return value
     }
-    return piped === NOTHING ? value : piped
+    return piped === NOT_PIPED ? value : piped
   }
 
   /** Template values are never functions, so calling one is an error. */

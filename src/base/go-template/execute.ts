@@ -65,7 +65,7 @@ export class Executor {
   }
 
   #write(text: string): void {
-    this.#execution.budget.handle(text)
+    this.#execution.budget.chargeFor(text)
     this.#output.push(text)
   }
 

@@ -74,8 +74,8 @@ function index(value: Value, ...keys: readonly Value[]): Value {
   if (item === null || item === undefined) throw new CallFailure('index of untyped nil')
   for (const key of keys) {
     if (item instanceof GoMap) item = itemOfMap(item, key)
-    else if (item instanceof GoList) item = item.items[position(key, item.items.length - 1)]
-    else if (typeof item === 'string') item = byteAt(item, position(key, byteLength(item) - 1))
+    else if (item instanceof GoList) item = item.items[checkedIndex(key, item.items.length - 1)]
+    else if (typeof item === 'string') item = byteAt(item, checkedIndex(key, byteLength(item) - 1))
     else if (item === null || item === undefined) throw new CallFailure('index of nil pointer')
     else throw new CallFailure(`can't index item of type ${typeOf(item)}`)
   }
@@ -93,7 +93,7 @@ function byteAt(text: string, at: number): bigint {
   return BigInt(byte >= 0xdc00 ? byte - 0xdc00 : byte)
 }
 
-function position(key: Value, last: number): number {
+function checkedIndex(key: Value, last: number): number {
   if (key === null || key === undefined) throw new CallFailure('cannot index slice/array with nil')
   if (typeof key !== 'bigint') throw new CallFailure(`cannot index slice/array with type ${typeOf(key)}`)
   if (key < 0n || key > BigInt(last)) throw new CallFailure(`index out of range: ${key}`)
@@ -107,7 +107,7 @@ function slice(value: Value, ...keys: readonly Value[]): Value {
     throw new CallFailure(`can't slice item of type ${typeOf(value)}`)
   if (typeof value === 'string' && keys.length === 3) throw new CallFailure('cannot 3-index slice a string')
   const size = lengthOf(value) ?? 0
-  const [from = 0, to = size, end = to] = keys.map(key => position(key, size))
+  const [from = 0, to = size, end = to] = keys.map(key => checkedIndex(key, size))
   if (from > to) throw new CallFailure(`invalid slice index: ${from} > ${to}`)
   if (to > end) throw new CallFailure(`invalid slice index: ${to} > ${end}`)
   return typeof value === 'string'

@@ -30,7 +30,7 @@ class Parser {
   readonly #reader: TokenReader
   readonly #pipelines: PipelineParser
   readonly #definitions = new Map<string, readonly Statement[]>()
-  #loops = 0
+  #loopDepth = 0
   constructor({ name, text, isFunction, budget }: Source) {
     this.#name = name
     this.#reader = new TokenReader(name, text, () => budget.step())
@@ -76,7 +76,7 @@ class Parser {
         if (this.#reader.peekNonSpace().kind !== 'close')
           this.#reader.unexpected(this.#reader.takeNonSpace(), `{{${word.text}}}`)
         this.#reader.takeNonSpace()
-        if (this.#loops === 0) this.#reader.fail(`{{${word.text}}} outside {{range}}`)
+        if (this.#loopDepth === 0) this.#reader.fail(`{{${word.text}}} outside {{range}}`)
         return { kind: word.text, at: word.at }
       case 'template':
         this.#reader.takeNonSpace()
@@ -100,9 +100,9 @@ class Parser {
 
   #readChoice(kind: Choice['kind'], at: number): Choice {
     const pipeline = this.#pipelines.pipeline(kind, 'close')
-    if (kind === 'range') this.#loops++
+    if (kind === 'range') this.#loopDepth++
     const body = this.#reader.deeper(() => this.#statements())
-    if (kind === 'range') this.#loops--
+    if (kind === 'range') this.#loopDepth--
     let otherwise: readonly Statement[] = []
     if (body.end === 'else') otherwise = this.#otherwise(kind)
     else if (body.end === 'EOF') this.#reader.fail('unexpected EOF')
@@ -154,13 +154,13 @@ class Parser {
 
   /** The body of a {{define}}, which does not see the variables around it. */
   #body(name: string): void {
-    const loops = this.#loops
-    this.#loops = 0
+    const loops = this.#loopDepth
+    this.#loopDepth = 0
     const body = this.#pipelines.inNewScope(() => this.#reader.deeper(() => this.#statements()))
     if (body.end === 'EOF') this.#reader.fail('unexpected EOF')
     if (body.end === 'else') this.#reader.fail('unexpected {{else}}')
     this.#close('end')
-    this.#loops = loops
+    this.#loopDepth = loops
     const isEmpty = (statements: readonly Statement[]): boolean =>
       statements.every(statement => statement.kind === 'text' && statement.text.trim() === '')
     const before = this.#definitions.get(name)

@@ -10,8 +10,8 @@ const PLAIN: Directive = { verb: 'v', flags: '', width: undefined, precision: un
 export function printValues(values: readonly Value[]): string {
   return values
     .map((value, at) => {
-      const isApart = at > 0 && typeof value !== 'string' && typeof values[at - 1] !== 'string'
-      return (isApart ? ' ' : '') + showValue(value)
+      const needsSpace = at > 0 && typeof value !== 'string' && typeof values[at - 1] !== 'string'
+      return (needsSpace ? ' ' : '') + showValue(value)
     })
     .join('')
 }
@@ -120,8 +120,8 @@ function formatInteger(value: bigint, directive: Directive): string | undefined 
 
 function formatCharacter(value: bigint, directive: Directive): string {
   const { verb, flags } = directive
-  const isPoint = value >= 0n && value <= 0x10ffffn && (value < 0xd800n || value > 0xdfffn)
-  const character = isPoint ? String.fromCodePoint(Number(value)) : '\ufffd'
+  const isValidCodePoint = value >= 0n && value <= 0x10ffffn && (value < 0xd800n || value > 0xdfffn)
+  const character = isValidCodePoint ? String.fromCodePoint(Number(value)) : '\ufffd'
   if (verb === 'c') return pad(character, directive)
   if (verb === 'q') return pad(quoteText(character, { quote: "'", ascii: flags.includes('+') }), directive)
   const name = `U+${value.toString(16).toUpperCase().padStart(4, '0')}`

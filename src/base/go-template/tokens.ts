@@ -115,12 +115,12 @@ class Tokenizer {
         this.#take('close', closing)
         return closing
       }
-      if (!this.#inside()) return undefined
+      if (!this.#tokenInAction()) return undefined
     }
   }
 
   /** Reads one token between the braces; false after an error. */
-  #inside(): boolean {
+  #tokenInAction(): boolean {
     const space = this.#match(SPACE)
     if (space !== undefined) return this.#take('space', space)
     const next = this.#source.charAt(this.#at)

@@ -11,10 +11,10 @@ export function closest(text: string, names: readonly string[]): string | undefi
 }
 
 /**
- * The name with the smallest edit distance to `text`, up to `mostLetters`. Undefined if `text` itself is in `names`.
+ * The name with the smallest edit distance to `text`, up to `distanceMax`. Undefined if `text` itself is in `names`.
  */
-export function similar(text: string, names: readonly string[], mostLetters: number): string | undefined {
+export function similar(text: string, names: readonly string[], distanceMax: number): string | undefined {
   if (names.length === 0 || names.includes(text)) return undefined
   const near = nearest(text, names)
-  return distance(text, near) <= mostLetters ? near : undefined
+  return distance(text, near) <= distanceMax ? near : undefined
 }

@@ -70,7 +70,7 @@ function validLength(bytes: Uint8Array): number {
   let high = bytes.length
   while (low < high) {
     const middle = Math.ceil((low + high) / 2)
-    if (isUtf8Start(bytes.subarray(0, middle))) low = middle
+    if (isUtf8Prefix(bytes.subarray(0, middle))) low = middle
     else high = middle - 1
   }
   // Steps back over a character that was cut in the middle.
@@ -78,7 +78,7 @@ function validLength(bytes: Uint8Array): number {
   return low
 }
 
-function isUtf8Start(bytes: Uint8Array): boolean {
+function isUtf8Prefix(bytes: Uint8Array): boolean {
   try {
     new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: true })
     return true
@@ -101,8 +101,8 @@ export function decodeCommented(bytes: Uint8Array): string | TextFault {
   const text = decodeText(bytes)
   if (typeof text === 'string') return text
   const lines = Buffer.from(bytes).toString('latin1').split('\n')
-  const others = lines.map(line => (/^\s*#/.test(line) && !isText(line) ? line.replace(NON_ASCII, '?') : line))
-  return decodeText(Buffer.from(others.join('\n'), 'latin1'))
+  const cleaned = lines.map(line => (/^\s*#/.test(line) && !isText(line) ? line.replace(NON_ASCII, '?') : line))
+  return decodeText(Buffer.from(cleaned.join('\n'), 'latin1'))
 }
 
 function isText(line: string): boolean {

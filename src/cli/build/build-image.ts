@@ -7,7 +7,7 @@ import { buildWithSolver } from './build-with-solver.ts'
 import { connectBuilder, type Builder } from './connect-builder.ts'
 import { isFalse } from './request/attributes.ts'
 import { platformsOf } from './request/frontend-options.ts'
-import { refuseRego, SOURCE_POLICY } from './request/policies.ts'
+import { refuseRego, SOURCE_POLICY_VARIABLE } from './request/policies.ts'
 import { hasCapability } from './solve.ts'
 
 const LIMITS_CAPABILITY = 'exec.meta.linux.resources'
@@ -29,21 +29,21 @@ export async function buildImage(
   refuseRego(path, flags)
   // A failed build must not leave the id of an earlier one.
   if (flags.iidfile !== undefined && !flags.iidfile.startsWith('/dev/')) await rm(flags.iidfile, { force: true })
-  const [needsSolver] = buildKitOnlyFlags(flags, context)
+  const [buildKitFlag] = buildKitOnlyFlags(flags, context)
   const classic = async (reason: string): Promise<boolean> => {
-    if (needsSolver !== undefined)
-      throw new ShoalError('not-implemented', 'not-supported', `${needsSolver} needs BuildKit's API, but ${reason}`)
+    if (buildKitFlag !== undefined)
+      throw new ShoalError('not-implemented', 'not-supported', `${buildKitFlag} needs BuildKit's API, but ${reason}`)
     return (await import('./classic/build-classic.ts')).buildClassic(context, path, flags, stdin)
   }
   if (isFalse(context.environment['DOCKER_BUILDKIT'])) return classic('DOCKER_BUILDKIT selects the classic one')
   const connected = await connectBuilder(context)
   if (typeof connected === 'string') return classic(`the daemon does not serve it (${connected})`)
   using builder = connected
-  const needsClassic = await classicOnlyFlag(context, builder, flags)
-  if (needsClassic !== undefined) return await classic(`${needsClassic} needs the classic one`)
+  const classicFlag = await classicOnlyFlag(context, builder, flags)
+  if (classicFlag !== undefined) return await classic(`${classicFlag} needs the classic one`)
   if (!flags.rm || flags['no-rm']) {
-    if (needsSolver === undefined) return await classic('')
-    printError(context, `WARNING: --rm=false has no effect together with ${needsSolver}`)
+    if (buildKitFlag === undefined) return await classic('')
+    printError(context, `WARNING: --rm=false has no effect together with ${buildKitFlag}`)
   }
   return await buildWithSolver(context, builder, { path, flags, stdin })
 }
@@ -62,7 +62,7 @@ function buildKitOnlyFlags(flags: BuildFlags, { environment }: CliContext): read
   ] as const
   const given: Readonly<Record<string, boolean>> = {
     ...Object.fromEntries(lists.map(name => [`--${name}`, flags[name].length > 0])),
-    [SOURCE_POLICY]: Boolean(environment[SOURCE_POLICY]),
+    [SOURCE_POLICY_VARIABLE]: Boolean(environment[SOURCE_POLICY_VARIABLE]),
     '--push': flags.push,
     '--check': flags.check,
     '--call': (flags.call ?? 'build') !== 'build',

@@ -22,7 +22,7 @@ import { indexCaches, readCaches, type Caches } from './request/caches.ts'
 import { frontendOptions } from './request/frontend-options.ts'
 import { readInputs, type BuildInputs } from './request/inputs.ts'
 import { LOCAL_DELETE, readOutputs, type BuildOutput } from './request/outputs.ts'
-import { readSourcePolicy, SOURCE_POLICY } from './request/policies.ts'
+import { readSourcePolicy, SOURCE_POLICY_VARIABLE } from './request/policies.ts'
 import { OciLayout, type Descriptor } from './session/oci-layout.ts'
 import { serveSession, type SessionResources } from './session/serve-session.ts'
 import { SshAgents } from './session/ssh-agents.ts'
@@ -36,7 +36,7 @@ interface Plan extends SessionResources {
   readonly call: Call | undefined
 }
 
-export interface BuildOrder {
+export interface SolverBuildRequest {
   /** A folder, a URL, or "-" for `stdin`. */
   readonly path: string
   readonly flags: BuildFlags
@@ -46,15 +46,21 @@ export interface BuildOrder {
 }
 
 /** Builds as a client of BuildKit's API. @returns false, with the exit status set, when the build failed */
-export async function buildWithSolver(context: CliContext, builder: Builder, order: BuildOrder): Promise<boolean> {
-  const { flags } = order
+export async function buildWithSolver(
+  context: CliContext,
+  builder: Builder,
+  buildRequest: SolverBuildRequest,
+): Promise<boolean> {
+  const { flags } = buildRequest
   const progress = openProgress(context, flags)
-  const built = await runBuild(context, builder, order, status => progress.show(status)).catch((error: unknown) => {
-    if (progress.steps.all.length > 0) progress.end()
-    if (context.signal.aborted || !hasCode(error, 'peer-call-failed')) throw error
-    reportFailure(context, failureOf(error), progress.steps)
-    return undefined
-  })
+  const built = await runBuild(context, builder, buildRequest, status => progress.show(status)).catch(
+    (error: unknown) => {
+      if (progress.steps.all.length > 0) progress.end()
+      if (context.signal.aborted || !hasCode(error, 'peer-call-failed')) throw error
+      reportFailure(context, failureOf(error), progress.steps)
+      return undefined
+    },
+  )
   if (built === undefined) return false
   progress.end()
   const { plan, ref, answer, metadata } = built
@@ -71,15 +77,15 @@ export async function buildWithSolver(context: CliContext, builder: Builder, ord
 export async function runBuild(
   context: CliContext,
   builder: Builder,
-  order: BuildOrder,
+  buildRequest: SolverBuildRequest,
   onStatus: (status: BuildStatus) => void,
 ): Promise<SolveResult & { readonly plan: Plan; readonly ref: string }> {
   const { client, worker } = builder
-  const { path, flags } = order
-  const plan = await planBuild(context, worker, order)
+  const { path, flags } = buildRequest
+  const plan = await planBuild(context, worker, buildRequest)
   const { options, outputs, caches, call } = plan
   await using agents = new SshAgents(context)
-  for (const text of agentsOf(path, flags, context)) await agents.add(text)
+  for (const text of sshAgentSpecs(path, flags, context)) await agents.add(text)
   using server = new SocketServer()
   agents.serve(server)
   await serveSession(server, context, plan)
@@ -97,8 +103,8 @@ export async function runBuild(
     ],
     internal: call !== undefined,
   }
-  const parts = { client, clock: context.clock, signal: context.signal }
-  const solved = await solve(parts, request, frontendOf(options), onStatus)
+  const deps = { client, clock: context.clock, signal: context.signal }
+  const solved = await solve(deps, request, frontendOf(options), onStatus)
   indexCaches(caches, solved.answer)
   return { ...solved, plan, ref }
 }
@@ -106,7 +112,7 @@ export async function runBuild(
 async function planBuild(
   context: CliContext,
   worker: BuildWorker,
-  { path, flags, stdin, options: own }: BuildOrder,
+  { path, flags, stdin, options: extraOptions }: SolverBuildRequest,
 ): Promise<Plan> {
   const call = readCall(flags)
   const given = frontendOptions(flags, context.environment, worker)
@@ -120,7 +126,7 @@ async function planBuild(
   const options = {
     ...given,
     ...inputs.options,
-    ...own,
+    ...extraOptions,
     ...(imports.length === 0 ? {} : { 'cache-imports': JSON.stringify(imports) }),
     ...(call === undefined ? {} : { requestid: `frontend.${call.name}` }),
   }
@@ -135,11 +141,11 @@ async function planBuild(
 async function sourcePolicyFor(context: CliContext, client: Builder['client']): Promise<SourceRules | undefined> {
   const policy = readSourcePolicy(context.environment)
   if (policy === undefined || (await hasCapability(client, context.signal, 'source.policy'))) return policy
-  throw new ShoalError('not-implemented', 'not-supported', `${SOURCE_POLICY} needs a newer daemon`)
+  throw new ShoalError('not-implemented', 'not-supported', `${SOURCE_POLICY_VARIABLE} needs a newer daemon`)
 }
 
 /** The --ssh values. Without any, a git context over SSH gets the user's default agent. */
-function agentsOf(path: string, { ssh }: BuildFlags, { environment }: CliContext): readonly string[] {
+function sshAgentSpecs(path: string, { ssh }: BuildFlags, { environment }: CliContext): readonly string[] {
   const isOverSsh = /^ssh:\/\/|^[\w.-]+@[\w.-]+:/.test(path)
   return ssh.length === 0 && isOverSsh && environment['SSH_AUTH_SOCK'] ? ['default'] : ssh.filter(text => text !== '')
 }

@@ -3,7 +3,7 @@ import { hasCode, messageOf } from '../../base/errors.ts'
 import { SocketClient } from '../../platform/rpc/socket-client.ts'
 import type { CliContext } from '../cli-context.ts'
 
-const LABEL = 'org.mobyproject.buildkit.worker'
+const WORKER_LABEL_PREFIX = 'org.mobyproject.buildkit.worker'
 
 /** The properties of a daemon's BuildKit worker. */
 export interface BuildWorker {
@@ -49,9 +49,9 @@ export async function connectBuilder(
     const { record } = await client.unary(CONTROL_RPC.listWorkers, { filter: [] }, { signal })
     const { labels = {}, version } = record[0] ?? {}
     const worker = {
-      hasManifests: labels[`${LABEL}.snapshotter`] !== undefined,
+      hasManifests: labels[`${WORKER_LABEL_PREFIX}.snapshotter`] !== undefined,
       isShoal: version?.package === 'shoal',
-      hostGateway: labels[`${LABEL}.moby.host-gateway-ip`] ?? 'host-gateway',
+      hostGateway: labels[`${WORKER_LABEL_PREFIX}.moby.host-gateway-ip`] ?? 'host-gateway',
     }
     return { client, worker, prefix, query, [Symbol.dispose]: () => client[Symbol.dispose]() }
   } catch (error) {

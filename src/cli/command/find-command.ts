@@ -31,9 +31,9 @@ export function findCommand(program: string, entries: readonly Entry[], given: r
     const entry = entries.find(({ names }) => names.includes(name))
     if (entry !== undefined) return { kind: 'command', entry, name, rest: words.slice(name.split(' ').length) }
   }
-  const isNamed = second?.startsWith('-') === false
+  const hasSubcommand = second?.startsWith('-') === false
   if (group === 'buildx')
-    throw badUsage(`unknown command: ${program} buildx${isNamed ? ` ${second}` : ''}; ${BUILDX_ADVICE}`)
+    throw badUsage(`unknown command: ${program} buildx${hasSubcommand ? ` ${second}` : ''}; ${BUILDX_ADVICE}`)
   if (group === 'compose' && second?.startsWith('-') === true && !['--help', '-h'].includes(second))
     throw badUsage(
       `unknown flag: ${second}; before its command, ${program} compose takes -f, -p, --env-file and --profile`,
@@ -41,10 +41,10 @@ export function findCommand(program: string, entries: readonly Entry[], given: r
   const isGroup = entries.some(({ names }) => names.some(name => name.startsWith(`${group} `)))
   if (group === '' || group.startsWith('-')) return { kind: 'group', group: '' }
   if (isGroup && (second === undefined || second.startsWith('-'))) return { kind: 'group', group }
-  const said = isGroup ? `${group} ${second ?? ''}` : group
+  const unknownCommand = isGroup ? `${group} ${second ?? ''}` : group
   const names = entries.flatMap(({ names, isHidden }) => (isHidden === true ? [] : names))
   const advice = suggest(program, names, [group, second ?? ''])
-  throw badUsage(`unknown command: ${program} ${said}${advice === undefined ? '' : `; ${advice}`}`)
+  throw badUsage(`unknown command: ${program} ${unknownCommand}${advice === undefined ? '' : `; ${advice}`}`)
 }
 
 /** `compose -f FILE logs` becomes `compose logs --file=FILE`. */
@@ -76,8 +76,8 @@ function suggest(program: string, names: readonly string[], typed: readonly stri
   }
   const isGroup = verbsOf(first).length > 0
   const corrected = isGroup
-    ? correct(second, verbsOf(first))
-    : correct(
+    ? correctTypo(second, verbsOf(first))
+    : correctTypo(
         first,
         names.map(name => name.split(' ')[0] ?? ''),
       )
@@ -97,7 +97,7 @@ function lookUp(table: Readonly<Record<string, string>>, typed: string): string 
 }
 
 /** Swapped letters are the likeliest typo, although they count as two edits. */
-function correct(word: string, known: readonly string[]): string | undefined {
+function correctTypo(word: string, known: readonly string[]): string | undefined {
   const lettersOf = (text: string): string => [...text].sort().join('')
   const near = known.find(each => lettersOf(each) === lettersOf(word)) ?? similar(word, known, word.length > 6 ? 2 : 1)
   return DESTRUCTIVE.test(near ?? '') ? undefined : near

@@ -119,8 +119,8 @@ export function rootHelp(table: Table, width?: number): string {
   const { program, groups, sections, topics, flags } = table
   const common = sections[''] ?? []
   const rows = firstWords(table)
-  const placed = new Set([...common, ...topics].flatMap(([, words]) => words))
-  const others = rows.map(([name]) => name).filter(name => !placed.has(name))
+  const listedNames = new Set([...common, ...topics].flatMap(([, words]) => words))
+  const others = rows.map(([name]) => name).filter(name => !listedNames.has(name))
   return groupHelp({
     program,
     group: '',

@@ -52,9 +52,9 @@ export function groupRows(entries: readonly Entry[], group: string): readonly (r
 
 function checkArgumentCount(name: string, { words: [least, most] }: Command, count: number): true {
   if (count >= least && count <= (most ?? count)) return true
-  const number = (many: number): string => `${many === 0 ? 'no' : many} argument${many === 1 ? '' : 's'}`
+  const argumentsText = (many: number): string => `${many === 0 ? 'no' : many} argument${many === 1 ? '' : 's'}`
   if (least === most)
-    throw badUsage(least === 0 ? `'${name}' accepts no arguments` : `'${name}' requires ${number(least)}`)
-  if (count < least) throw badUsage(`'${name}' requires at least ${number(least)}`)
-  throw badUsage(`'${name}' accepts at most ${number(most ?? 0)}`)
+    throw badUsage(least === 0 ? `'${name}' accepts no arguments` : `'${name}' requires ${argumentsText(least)}`)
+  if (count < least) throw badUsage(`'${name}' requires at least ${argumentsText(least)}`)
+  throw badUsage(`'${name}' accepts at most ${argumentsText(most ?? 0)}`)
 }

@@ -24,9 +24,9 @@ const STREAMS = ['stdin', 'stdout', 'stderr']
  * The request for the arguments and flags of `run` and `create`.
  * @throws ShoalError `bad-usage`
  */
-export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, here: ShellContext): CreateBody {
-  const windows = Object.keys(WINDOWS_FLAGS).find(name => given.has(name))
-  if (windows !== undefined) throw badUsage(`--${windows} is only supported on Windows`)
+export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, shell: ShellContext): CreateBody {
+  const windowsFlag = Object.keys(WINDOWS_FLAGS).find(name => given.has(name))
+  if (windowsFlag !== undefined) throw badUsage(`--${windowsFlag} is only supported on Windows`)
   if (!flags['disable-content-trust'])
     throw badUsage('image signatures are not supported: omit --disable-content-trust=false')
   const [image = '', ...command] = words
@@ -35,7 +35,7 @@ export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, 
   if (unknownStream !== undefined) throw badValue('attach', unknownStream, `it is one of ${STREAMS.join(', ')}`)
   const [lifecycle, storage, ports, networks] = [
     lifecycleOf(flags, given),
-    storageOf(flags, here.folder),
+    storageOf(flags, shell.folder),
     portsOf(flags),
     networksOf(flags),
   ]
@@ -44,8 +44,8 @@ export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, 
     Image: image,
     ...(command.length === 0 ? {} : { Cmd: command }),
     ...(flags.entrypoint === undefined ? {} : { Entrypoint: entrypointOf(flags.entrypoint) }),
-    Env: withProxies(environmentOf(flags['env-file'], flags.env, here), here.environment),
-    Labels: objectOf(labelsOf(flags['label-file'], flags.label, here.folder)),
+    Env: withProxies(environmentOf(flags['env-file'], flags.env, shell), shell.environment),
+    Labels: objectOf(labelsOf(flags['label-file'], flags.label, shell.folder)),
     Hostname: flags.hostname ?? '',
     Domainname: flags.domainname ?? '',
     User: flags.user ?? '',
@@ -66,7 +66,7 @@ export function createBody({ words, flags, given }: Input<typeof CREATE_FLAGS>, 
       ...storage.host,
       ...lifecycle.host,
       ...networks.host,
-      ...securityOf(flags, here.folder),
+      ...securityOf(flags, shell.folder),
       Annotations: nonEmpty(flags.annotation) === undefined ? null : objectOf(flags.annotation),
       ContainerIDFile: flags.cidfile ?? '',
       Isolation: (flags.isolation ?? '') as '',

@@ -19,31 +19,33 @@ const CDI = /^[A-Za-z][\w.-]*\/[A-Za-z][\w.-]*=[A-Za-z0-9][\w.:-]*$/
 const PERMISSIONS = /^[rwm]{1,3}$/
 
 export function devicesOf(flags: FlagValues<typeof DEVICE_FLAGS>): Resources {
-  const named = flags.device.filter(text => CDI.test(text))
+  const cdiDevices = flags.device.filter(text => CDI.test(text))
   const requests = [
     ...(flags.gpus.length === 0 ? [] : flags.gpus.map(gpuRequest)),
-    ...(named.length === 0 ? [] : [{ Driver: 'cdi', DeviceIDs: named }]),
+    ...(cdiDevices.length === 0 ? [] : [{ Driver: 'cdi', DeviceIDs: cdiDevices }]),
   ]
   return {
     Devices: nonEmpty(flags.device.filter(text => !CDI.test(text)).map(deviceMapping)) ?? [],
     DeviceCgroupRules: nonEmpty(flags['device-cgroup-rule']) ?? null,
     DeviceRequests: nonEmpty(requests) ?? null,
     BlkioWeightDevice: flags['blkio-weight-device'].map(text => {
-      const { Path, Rate } = throttle('blkio-weight-device', text, count)
+      const { Path, Rate } = parseThrottle('blkio-weight-device', text, parseCount)
       return { Path: Path ?? '', Weight: Rate ?? 0 }
     }),
-    BlkioDeviceReadBps: flags['device-read-bps'].map(text => throttle('device-read-bps', text, parseBinarySize)),
-    BlkioDeviceWriteBps: flags['device-write-bps'].map(text => throttle('device-write-bps', text, parseBinarySize)),
-    BlkioDeviceReadIOps: flags['device-read-iops'].map(text => throttle('device-read-iops', text, count)),
-    BlkioDeviceWriteIOps: flags['device-write-iops'].map(text => throttle('device-write-iops', text, count)),
+    BlkioDeviceReadBps: flags['device-read-bps'].map(text => parseThrottle('device-read-bps', text, parseBinarySize)),
+    BlkioDeviceWriteBps: flags['device-write-bps'].map(text =>
+      parseThrottle('device-write-bps', text, parseBinarySize),
+    ),
+    BlkioDeviceReadIOps: flags['device-read-iops'].map(text => parseThrottle('device-read-iops', text, parseCount)),
+    BlkioDeviceWriteIOps: flags['device-write-iops'].map(text => parseThrottle('device-write-iops', text, parseCount)),
   }
 }
 
-function count(text: string): number | undefined {
+function parseCount(text: string): number | undefined {
   return /^\d+$/.test(text) ? Number(text) : undefined
 }
 
-function throttle(flag: string, text: string, read: (text: string) => number | undefined): ThrottleDevice {
+function parseThrottle(flag: string, text: string, read: (text: string) => number | undefined): ThrottleDevice {
   const at = text.lastIndexOf(':')
   const [path, rate] = [text.slice(0, Math.max(0, at)), read(text.slice(at + 1))]
   if (!path.startsWith('/dev/') || rate === undefined)
@@ -53,29 +55,29 @@ function throttle(flag: string, text: string, read: (text: string) => number | u
 
 function deviceMapping(text: string): DeviceMapping {
   const [host = '', second, third, ...more] = text.split(':')
-  const isMode = third === undefined && second !== undefined && PERMISSIONS.test(second)
-  const permissions = isMode ? second : (third ?? 'rwm')
-  const inside = isMode || second === undefined || second === '' ? host : second
-  if (more.length > 0 || !host.startsWith('/') || !inside.startsWith('/') || !PERMISSIONS.test(permissions))
+  const isSecondPermissions = third === undefined && second !== undefined && PERMISSIONS.test(second)
+  const permissions = isSecondPermissions ? second : (third ?? 'rwm')
+  const containerPath = isSecondPermissions || second === undefined || second === '' ? host : second
+  if (more.length > 0 || !host.startsWith('/') || !containerPath.startsWith('/') || !PERMISSIONS.test(permissions))
     throw badValue('device', text, 'it is /dev/HOST[:/dev/CONTAINER][:PERMISSIONS], with r, w and m as permissions')
-  return { PathOnHost: host, PathInContainer: inside, CgroupPermissions: permissions }
+  return { PathOnHost: host, PathInContainer: containerPath, CgroupPermissions: permissions }
 }
 
 function gpuRequest(text: string): DeviceRequest {
   let request: DeviceRequest = { Count: 0, Capabilities: [['gpu']] }
-  let isCounted = false
+  let hasCount = false
   for (const [key, value] of splitFields('gpus', text).map(splitPair)) {
     if (value === undefined || key === 'count') {
       const wanted = value ?? key
-      if (wanted !== 'all' && count(wanted) === undefined)
+      if (wanted !== 'all' && parseCount(wanted) === undefined)
         throw badValue('gpus', text, `'${wanted}' is neither all nor a number`)
       request = { ...request, Count: wanted === 'all' ? -1 : Number(wanted) }
-      isCounted = true
+      hasCount = true
     } else if (key === 'driver') request = { ...request, Driver: value }
     else if (key === 'device') request = { ...request, DeviceIDs: value.split(',') }
     else if (key === 'capabilities') request = { ...request, Capabilities: [[...value.split(','), 'gpu']] }
     else if (key === 'options') request = { ...request, Options: objectOf(splitFields('gpus', value)) }
     else throw badValue('gpus', text, `'${key}' is none of count, driver, device, capabilities and options`)
   }
-  return isCounted || request.DeviceIDs !== undefined ? request : { ...request, Count: 1 }
+  return hasCount || request.DeviceIDs !== undefined ? request : { ...request, Count: 1 }
 }

@@ -19,16 +19,16 @@ export function environmentOf(
   flags: readonly string[],
   { environment, folder }: ShellContext,
 ): readonly string[] {
-  const passed = (text: string): string | undefined => {
+  const withInheritedValue = (text: string): string | undefined => {
     const [name, value] = splitPair(text)
     if (value !== undefined) return text
     return environment[name] === undefined ? undefined : `${name}=${environment[name]}`
   }
   return [
-    ...files.flatMap(file => readPairs(file, folder).flatMap(text => passed(text) ?? [])),
+    ...files.flatMap(file => readPairs(file, folder).flatMap(text => withInheritedValue(text) ?? [])),
     ...flags.map(text => {
       if (text === '' || text.startsWith('=')) throw badUsage(`invalid environment variable: ${text}`)
-      return passed(text) ?? text
+      return withInheritedValue(text) ?? text
     }),
   ]
 }

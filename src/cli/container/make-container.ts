@@ -38,11 +38,11 @@ export async function makeContainer(context: CliContext, body: CreateBody, flags
       isQuiet: flags.quiet,
       ...(platform === undefined ? {} : { platform }),
     })
-  const socket = flags['use-api-socket'] ? await loadApiSocket() : undefined
-  const credentials = await socket?.credentialsJson(context)
-  const wanted = (await socket?.withApiSocket(context, body, credentials !== undefined)) ?? body
+  const apiSocketModule = flags['use-api-socket'] ? await loadApiSocket() : undefined
+  const credentials = await apiSocketModule?.credentialsJson(context)
+  const finalBody = (await apiSocketModule?.withApiSocket(context, body, credentials !== undefined)) ?? body
   const create = (): Promise<Created> =>
-    context.api().post('/containers/create', wanted, { name: flags.name, platform })
+    context.api().post('/containers/create', finalBody, { name: flags.name, platform })
   using file = flags.cidfile === undefined ? undefined : new IdFile(resolve(flags.cidfile))
   if (pullPolicy === 'always') await pull()
   const made = await create().catch(async (error: unknown) => {
@@ -52,7 +52,7 @@ export async function makeContainer(context: CliContext, body: CreateBody, flags
     return create()
   })
   file?.write(made.Id)
-  if (credentials !== undefined) await socket?.copyCredentials(context, `/containers/${made.Id}`, credentials)
+  if (credentials !== undefined) await apiSocketModule?.copyCredentials(context, `/containers/${made.Id}`, credentials)
   for (const warning of made.Warnings ?? []) printError(context, `WARNING: ${warning}`)
   return made.Id
 }

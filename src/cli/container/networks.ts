@@ -33,8 +33,8 @@ export function networksOf(flags: Values): {
   const [first = { name: 'default', settings: {} }, ...others] = [...flags.network, ...flags.net].map(attachmentOf)
   const all = [withFlags(first, flags), ...others]
   const names = all.map(({ name }) => name)
-  const twice = names.find((name, at) => names.indexOf(name) !== at)
-  if (twice !== undefined) throw badUsage(`network "${twice}" is specified more than once`)
+  const duplicate = names.find((name, at) => names.indexOf(name) !== at)
+  if (duplicate !== undefined) throw badUsage(`network "${duplicate}" is specified more than once`)
   if (names.length > 1 && !names.every(isUserDefined))
     throw badUsage(`${names.find(name => !isUserDefined(name)) ?? ''} cannot be combined with other networks`)
   return {
@@ -69,11 +69,11 @@ function withFlags({ name, settings }: Attachment, flags: Values): Attachment {
     ...(flags.link.length === 0 || !isUserDefined(name) ? {} : { Links: flags.link.map(linkOf) }),
     ...(flags['mac-address'] === undefined ? {} : { MacAddress: checkedMac('mac-address', flags['mac-address']) }),
   }
-  const twice = [...Object.keys(added), ...Object.keys(ipam)].find(
+  const duplicate = [...Object.keys(added), ...Object.keys(ipam)].find(
     key => key in settings || key in (settings.IPAMConfig ?? {}),
   )
-  if (twice !== undefined)
-    throw badUsage(`${twice} of network ${name} is specified twice: in --network and in its own flag`)
+  if (duplicate !== undefined)
+    throw badUsage(`${duplicate} of network ${name} is specified twice: in --network and in its own flag`)
   const addresses = { ...settings.IPAMConfig, ...ipam }
   return {
     name,

@@ -33,7 +33,7 @@ export function portsOf(flags: Pick<FlagValues<typeof PORT_FLAGS>, 'expose' | 'p
 function publishedOf(text: string): readonly { readonly port: string; readonly binding: PortBinding }[] {
   const [ports = '', protocol = 'tcp', ...more] = shortForm(text).split('/')
   const parts = ports.split(':')
-  const inside = rangeOf('publish', text, parts.pop() ?? '')
+  const containerRange = rangeOf('publish', text, parts.pop() ?? '')
   const hostText = parts.pop() ?? ''
   const ip = parts.join(':').replace(/^\[(.*)\]$/, '$1')
   if (more.length > 0) throw badValue('publish', text, 'a port has one protocol')
@@ -41,19 +41,19 @@ function publishedOf(text: string): readonly { readonly port: string; readonly b
   if (ip !== '' && parseIp(ip) === undefined)
     throw badValue('publish', text, `${ip} is not an IP address; write IPv6 addresses in brackets, as in [::1]:80:80`)
   const host = hostText === '' ? undefined : rangeOf('publish', text, hostText)
-  const count = inside.last - inside.first
-  if (host !== undefined && host.last - host.first !== count && count > 0)
+  const lastOffset = containerRange.last - containerRange.first
+  if (host !== undefined && host.last - host.first !== lastOffset && lastOffset > 0)
     throw badValue('publish', text, 'both ranges must have the same length')
-  return Array.from({ length: count + 1 }, (_, at) => ({
-    port: `${inside.first + at}/${protocol.toLowerCase()}`,
-    binding: { HostIp: ip, HostPort: hostPort(host, at, count) },
+  return Array.from({ length: lastOffset + 1 }, (_, at) => ({
+    port: `${containerRange.first + at}/${protocol.toLowerCase()}`,
+    binding: { HostIp: ip, HostPort: hostPort(host, at, lastOffset) },
   }))
 }
 
 /** For a single container port with a range of host ports, the daemon takes a free one of the range. */
-function hostPort(host: Range | undefined, at: number, count: number): string {
+function hostPort(host: Range | undefined, at: number, lastOffset: number): string {
   if (host === undefined) return ''
-  return count === 0 && host.last > host.first ? `${host.first}-${host.last}` : String(host.first + at)
+  return lastOffset === 0 && host.last > host.first ? `${host.first}-${host.last}` : String(host.first + at)
 }
 
 /** Converts `published=8080,target=80,protocol=tcp`, the long form of services, to the short form. */

@@ -21,12 +21,13 @@ export function storageOf(
   folder: string,
 ): { readonly config: ContainerConfig; readonly host: HostConfig } {
   for (const given of flags.volume) checkVolume(given)
-  const [named, anonymous] = [flags.volume.filter(hasSource), flags.volume.filter(given => !hasSource(given))]
+  const [withSource, anonymous] = [flags.volume.filter(hasSource), flags.volume.filter(given => !hasSource(given))]
   return {
     config: { Volumes: Object.fromEntries(anonymous.map(path => [path, {}])) },
     host: {
       Binds:
-        nonEmpty([...new Set(named)].map(given => given.replace(/^\.[^:]*/, path => resolve(folder, path)))) ?? null,
+        nonEmpty([...new Set(withSource)].map(given => given.replace(/^\.[^:]*/, path => resolve(folder, path)))) ??
+        null,
       Mounts: flags.mount.map(given => mountOf(given, folder)),
       ReadonlyRootfs: flags['read-only'],
       ShmSize: flags['shm-size'] ?? 0,

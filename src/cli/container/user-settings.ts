@@ -44,12 +44,12 @@ export function listFormat(
 /** Adds the proxy variables from config.json to a new container's variables. The container's own take precedence. */
 export function withProxies(variables: readonly string[], environment: ShellContext['environment']): readonly string[] {
   const { proxies = {} } = readUserSettings(environment)
-  const own = new Set(variables.map(variable => splitPair(variable)[0]))
-  const all = Object.entries(proxies[environment['DOCKER_HOST'] ?? ''] ?? proxies['default'] ?? {}).flatMap(
+  const explicitNames = new Set(variables.map(variable => splitPair(variable)[0]))
+  const proxyVariables = Object.entries(proxies[environment['DOCKER_HOST'] ?? ''] ?? proxies['default'] ?? {}).flatMap(
     ([key, value]) => {
       const name = PROXY_VARIABLES[key]
       return name === undefined || value === '' ? [] : [name, name.toLowerCase()].map(one => `${one}=${value}`)
     },
   )
-  return [...variables, ...all.filter(variable => !own.has(splitPair(variable)[0]))]
+  return [...variables, ...proxyVariables.filter(variable => !explicitNames.has(splitPair(variable)[0]))]
 }

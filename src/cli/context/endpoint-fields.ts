@@ -4,8 +4,8 @@ import { badUsage } from '../command/parse.ts'
 import type { ContextStore, DockerEndpoint, TlsFiles } from '../../client/context-store.ts'
 import { parseHost } from '../../client/endpoint.ts'
 
-const FILES: Readonly<Record<string, string>> = { ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' }
-const FIELDS = ['from', 'host', 'skip-tls-verify', ...Object.keys(FILES)]
+const TLS_FILE_NAMES: Readonly<Record<string, string>> = { ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' }
+const FIELDS = ['from', 'host', 'skip-tls-verify', ...Object.keys(TLS_FILE_NAMES)]
 
 export interface EndpointData {
   readonly endpoint: DockerEndpoint
@@ -42,7 +42,7 @@ export async function readEndpointFields(store: ContextStore, text: string): Pro
       SkipTLSVerify: /^(1|t|true)$/i.test(fields.get('skip-tls-verify') ?? 'false'),
     },
     tls: Object.fromEntries(
-      Object.entries(FILES).flatMap(([name, file]) => {
+      Object.entries(TLS_FILE_NAMES).flatMap(([name, file]) => {
         const path = fields.get(name)
         return path === undefined || path === '' ? [] : [[file, readFile(name, path)]]
       }),

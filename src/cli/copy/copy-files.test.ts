@@ -17,7 +17,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
 import { pack, type Header } from 'tar-stream'
-import { copyTarget, type Kind } from './copy-target.ts'
+import { copyTarget, type PathKind } from './copy-target.ts'
 import { packPath } from './pack-path.ts'
 import { unpackPath } from './unpack-path.ts'
 
@@ -82,7 +82,7 @@ for (const [what, headers] of [
     assert.equal(lstatSync(join(folder, 'out'), { throwIfNoEntry: false }), undefined)
   })
 
-const THERE: Readonly<Record<string, Kind>> = {
+const THERE: Readonly<Record<string, PathKind>> = {
   '/': 'folder',
   '/srv': 'folder',
   '/srv/': 'folder',

@@ -6,9 +6,9 @@ import { pipeline } from 'node:stream/promises'
 import { ShoalError } from '../../base/errors.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
-import { copyTarget, copyRefused, type Kind } from './copy-target.ts'
+import { copyTarget, copyRefused, type PathKind } from './copy-target.ts'
 import { packPath } from './pack-path.ts'
-import { localName, unpackPath } from './unpack-path.ts'
+import { checkedLocalName, unpackPath } from './unpack-path.ts'
 import { withSlashes, type PathRules } from '../local-files.ts'
 
 export interface CopyOptions {
@@ -46,7 +46,7 @@ export async function copyOut(
   if (target === '-' && context.stdout.isTTY === true)
     throw badUsage('refusing to write an archive to a terminal; redirect it with > FILE')
   const link = flags['follow-link'] ? await statRemote(context, from) : undefined
-  const path = throughLink(from.path, link)
+  const path = resolveLink(from.path, link)
   const archive = await context
     .api()
     .stream('GET', from.route, { query: { ...from.query, path }, signal: context.signal })
@@ -57,7 +57,7 @@ export async function copyOut(
     const source = { name: nameOf(from.path, posix), kind: kindOf(statFrom(archive)) }
     const { folder, name } = await copyTarget(resolve(target) + slashOf(target), source, localKind, local)
     const warn = (text: string): void => printError(context, text)
-    await unpackPath(archive, join(folder, localName(name)), { keepsOwners: flags.archive, warn })
+    await unpackPath(archive, join(folder, checkedLocalName(name)), { keepsOwners: flags.archive, warn })
   } finally {
     archive.destroy()
   }
@@ -72,8 +72,8 @@ async function refuseSpecialFile(target: string): Promise<void> {
 
 export async function copyIn(context: CliContext, source: string, to: RemotePath, flags: CopyOptions): Promise<void> {
   const api = context.api()
-  const path = throughLink(to.path, await statRemote(context, to))
-  const remoteKind = async (at: string): Promise<Kind> => kindOf(await statRemote(context, { ...to, path: at }))
+  const path = resolveLink(to.path, await statRemote(context, to))
+  const remoteKind = async (at: string): Promise<PathKind> => kindOf(await statRemote(context, { ...to, path: at }))
   const put = (folder: string, body: unknown): Promise<unknown> =>
     api.json('PUT', to.route, {
       query: { ...to.query, path: folder, noOverwriteDirNonDir: true, copyUIDGID: flags.archive },
@@ -103,7 +103,7 @@ function slashOf(path: string): string {
   return withSlashes(path).endsWith('/') ? sep : ''
 }
 
-async function localKind(path: string, isFollowed = true): Promise<Kind> {
+async function localKind(path: string, isFollowed = true): Promise<PathKind> {
   const found = await (isFollowed ? stat : lstat)(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
     throw error
@@ -111,11 +111,11 @@ async function localKind(path: string, isFollowed = true): Promise<Kind> {
   return found === undefined ? undefined : found.isDirectory() ? 'folder' : 'file'
 }
 
-function kindOf(found: PathStat | undefined): Kind {
+function kindOf(found: PathStat | undefined): PathKind {
   return found === undefined ? undefined : found.mode >= GO_MODE_DIR ? 'folder' : 'file'
 }
 
-function throughLink(path: string, found: PathStat | undefined): string {
+function resolveLink(path: string, found: PathStat | undefined): string {
   const target = found?.linkTarget ?? ''
   return target === '' ? path : posix.resolve('/', posix.dirname(path), target)
 }

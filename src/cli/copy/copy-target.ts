@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { PathRules } from '../local-files.ts'
 
 /** Undefined for a missing path. */
-export type Kind = 'folder' | 'file' | undefined
+export type PathKind = 'folder' | 'file' | undefined
 
 /**
  * Resolves a copy's destination as cp does: into an existing folder under the source's name, else under the target's
@@ -16,8 +16,8 @@ export type Kind = 'folder' | 'file' | undefined
  */
 export async function copyTarget(
   target: string,
-  source: { readonly name: string; readonly kind: Kind },
-  kindOf: (path: string) => Promise<Kind>,
+  source: { readonly name: string; readonly kind: PathKind },
+  kindOf: (path: string) => Promise<PathKind>,
   rules: PathRules = posix,
 ): Promise<{ readonly folder: string; readonly name: string }> {
   const kind = await kindOf(target)

@@ -23,7 +23,7 @@ export async function packOne(tar: TarWriter, path: string, name: string, isFoll
   const header = { name, mode: linuxMode(found.mode) & 0o7777, mtime: found.mtime, uid: found.uid, gid: found.gid }
   if (found.isDirectory()) {
     await tar.add({ ...header, type: 'directory' })
-    for (const below of (await readdir(path)).sort()) await packOne(tar, join(path, below), `${name}/${below}`)
+    for (const child of (await readdir(path)).sort()) await packOne(tar, join(path, child), `${name}/${child}`)
   } else if (found.isSymbolicLink()) {
     await tar.add({ ...header, type: 'symlink', linkname: withSlashes(await readlink(path)) })
   } else if (found.isFile()) {

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createTarParser, type TarHeader } from '../../system/tar.ts'
-import { CaseClashes, isLocalName, makeLink } from '../local-files.ts'
+import { CaseClashes, isValidLocalName, makeLink } from '../local-files.ts'
 import { copyRefused as refused } from './copy-target.ts'
 
 export interface UnpackOptions {
@@ -57,12 +57,12 @@ function partsBelow(top: string, name: string): readonly string[] {
   const isBelow = name === top || name.startsWith(`${top}/`)
   const parts = (isBelow ? name.slice(top.length) : name).split('/').filter(part => part !== '' && part !== '.')
   if (parts.includes('..')) throw refused(`the archive has a file outside of its folder: ${name}`)
-  return parts.map(localName)
+  return parts.map(checkedLocalName)
 }
 
 /** @throws ShoalError `copy-refused` for a name that no file of this computer can have */
-export function localName(name: string): string {
-  if (name === '.' || isLocalName(name)) return name
+export function checkedLocalName(name: string): string {
+  if (name === '.' || isValidLocalName(name)) return name
   throw refused(`Windows cannot have a file named ${JSON.stringify(name)}; give - as the target to get an archive`)
 }
 

@@ -53,7 +53,7 @@ complete -o default -F _${table.program} ${table.program}
 `
 }
 
-function nodeCase({ paths, commands, flags, names, flagNames }: CompletionNode): string {
+function nodeCase({ paths, commands, flags, names, flagValueKinds }: CompletionNode): string {
   const patterns = paths.map(path => quote(path)).join(' | ')
   const parts = [
     ...(commands.length === 0 ? [] : [`choices=${quote(commands.map(([word]) => word).join(' '))}`]),
@@ -61,8 +61,9 @@ function nodeCase({ paths, commands, flags, names, flagNames }: CompletionNode):
     ...(names === undefined ? [] : [`names=${names}`]),
   ]
   const byFlag =
-    flagNames.length === 0
+    flagValueKinds.length === 0
       ? ''
-      : `\n      case \${before[-1]} in ${flagNames.map(([flag, kind]) => `${flag}) names=${kind} ;;`).join(' ')} esac`
+      : `\n      case \${before[-1]} in ` +
+        `${flagValueKinds.map(([flag, kind]) => `${flag}) names=${kind} ;;`).join(' ')} esac`
   return `    ${patterns}) ${parts.length === 0 ? ':' : parts.join(' ')}${byFlag} ;;`
 }

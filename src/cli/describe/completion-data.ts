@@ -13,7 +13,7 @@ export interface CompletionNode {
   readonly commands: readonly Choice[]
   readonly flags: readonly DescribedFlag[]
   readonly names?: NameKind
-  readonly flagNames: readonly (readonly [flag: string, kind: ValueKind])[]
+  readonly flagValueKinds: readonly (readonly [flag: string, kind: ValueKind])[]
 }
 
 /** All nodes of the command tree, beginning with the program itself. */
@@ -24,18 +24,18 @@ export function completionNodes(table: Table, commands: readonly DescribedComman
       paths: [''],
       commands: [...firstWords(table), ['help', 'Print usage']],
       flags: describeFlags(flags),
-      flagNames: [],
+      flagValueKinds: [],
     },
     ...Object.keys(groups)
       .filter(group => group !== '')
-      .map(group => ({ paths: [`/${group}`], commands: groupRows(entries, group), flags: [], flagNames: [] })),
+      .map(group => ({ paths: [`/${group}`], commands: groupRows(entries, group), flags: [], flagValueKinds: [] })),
     ...commands.map((command): CompletionNode => {
       const names = kindOfWords(command)
       return {
         paths: command.names.map(name => `/${name.replaceAll(' ', '/')}`),
         commands: [],
         flags: command.flags,
-        flagNames: kindsOfFlags(command).filter(([, kind]) => kind !== 'words:' || names !== undefined),
+        flagValueKinds: kindsOfFlags(command).filter(([, kind]) => kind !== 'words:' || names !== undefined),
         ...(names === undefined ? {} : { names }),
       }
     }),

@@ -37,9 +37,12 @@ ${nodes.flatMap(node => nodeLines(program, node)).join('\n')}
 `
 }
 
-function nodeLines(program: string, { paths, commands, flags, names, flagNames }: CompletionNode): readonly string[] {
+function nodeLines(
+  program: string,
+  { paths, commands, flags, names, flagValueKinds }: CompletionNode,
+): readonly string[] {
   const start = `complete -c ${program} -n "__${program}_at ${paths.map(path => quote(path)).join(' ')}"`
-  const kinds = new Map(flagNames)
+  const kinds = new Map(flagValueKinds)
   const namesOf = (kind: string): string => `-f -a '(__${program}_names ${kind})'`
   return [
     ...commands.map(([word, what]) => `${start} -f -a ${word} -d ${quote(what)}`),

@@ -38,7 +38,7 @@ const PLACEHOLDERS: Readonly<Record<string, NameKind>> = {
   VOLUME: 'volumes',
 }
 /** The kind of name that a command takes, where the placeholder in its usage line does not identify it. */
-const ARGUMENTS: Readonly<Record<string, NameKind>> = {
+const KINDS_BY_COMMAND: Readonly<Record<string, NameKind>> = {
   'alert rm': 'channels',
   'alert test': 'channels',
   'task why': 'services',
@@ -47,7 +47,7 @@ const ARGUMENTS: Readonly<Record<string, NameKind>> = {
 }
 
 /** Flags whose value is an object's name. A key is a flag name, optionally preceded by a group or a command. */
-const FLAGS: Readonly<Record<string, NameKind>> = {
+const KINDS_BY_FLAG: Readonly<Record<string, NameKind>> = {
   network: 'networks',
   'network-add': 'networks',
   'network-rm': 'networks',
@@ -72,10 +72,10 @@ const FLAGS: Readonly<Record<string, NameKind>> = {
  * The kind of objects that a command takes as arguments; undefined for `create` commands, whose object has no name yet.
  */
 export function kindOfWords({ names: [name = ''], usage }: DescribedCommand): NameKind | undefined {
-  const isNew = /^(network|volume|secret|config|context|stack) (create|import|deploy)$/.test(name)
+  const takesNewName = /^(network|volume|secret|config|context|stack) (create|import|deploy)$/.test(name)
   const [word = ''] = /[A-Z_]{2,}/.exec(usage.replace('[OPTIONS]', '')) ?? []
   if (word === 'SERVICE' && /^(up$|compose )/.test(name)) return 'folder-services'
-  return isNew ? undefined : (ARGUMENTS[name] ?? PLACEHOLDERS[word])
+  return takesNewName ? undefined : (KINDS_BY_COMMAND[name] ?? PLACEHOLDERS[word])
 }
 
 /** Pairs such as `--network` and `networks`, for each spelling of the flags that take a value. */
@@ -85,9 +85,9 @@ export function kindsOfFlags({
 }: DescribedCommand): readonly (readonly [flag: string, kind: ValueKind])[] {
   return flags.flatMap(({ name, short, value, help }) => {
     const kind: ValueKind =
-      FLAGS[`${command} ${name}`] ??
-      FLAGS[`${command.split(' ')[0]} ${name}`] ??
-      FLAGS[name] ??
+      KINDS_BY_FLAG[`${command} ${name}`] ??
+      KINDS_BY_FLAG[`${command.split(' ')[0]} ${name}`] ??
+      KINDS_BY_FLAG[name] ??
       `words:${choicesIn(help).join()}`
     return value === ''
       ? []

@@ -18,7 +18,7 @@ export function manPages(
     '.SH OPTIONS',
     ...describeFlags(flags).map(flagEntry),
     '.SH COMMANDS',
-    ...firstWords(table).map(([name, summary]) => `.TP\n.B ${roff(name)}\n${roff(summary)}`),
+    ...firstWords(table).map(([name, summary]) => `.TP\n.B ${escapeRoff(name)}\n${escapeRoff(summary)}`),
     `.PP\nEach command has its own page: ${pageOf(program, 'container ls')}(1).`,
     '.SH FILES',
     ".TP\n.I /etc/shoal/daemon.json\nThe daemon's configuration.",
@@ -38,28 +38,29 @@ function commandPage(program: string, command: DescribedCommand, version: string
   const [name = '', ...others] = names
   return [
     ...heading(pageOf(program, name), version, summary),
-    `.SH SYNOPSIS\n.B ${roff(`${program} ${name}`)}\n${roff(usage)}`,
+    `.SH SYNOPSIS\n.B ${escapeRoff(`${program} ${name}`)}\n${escapeRoff(usage)}`,
     ...(others.length === 0
       ? []
-      : [`.SH DESCRIPTION\nAlso: ${others.map(other => roff(`${program} ${other}`)).join(', ')}`]),
+      : [`.SH DESCRIPTION\nAlso: ${others.map(other => escapeRoff(`${program} ${other}`)).join(', ')}`]),
     ...(flags.length === 0 ? [] : ['.SH OPTIONS', ...flags.map(flagEntry)]),
-    ...(note === undefined ? [] : [`.SH NOTES\n${roff(note)}`]),
+    ...(note === undefined ? [] : [`.SH NOTES\n${escapeRoff(note)}`]),
     // A typographic quote or tilde could not be pasted into a shell.
-    `.SH EXAMPLES\n.nf\n${roff(examples.join('\n')).replaceAll("'", '\\(aq').replaceAll('~', '\\(ti')}\n.fi`,
+    `.SH EXAMPLES\n.nf\n${escapeRoff(examples.join('\n')).replaceAll("'", '\\(aq').replaceAll('~', '\\(ti')}\n.fi`,
     `.SH SEE ALSO\n.BR ${program} (1)`,
   ]
 }
 
 function heading(page: string, version: string, summary: string): readonly string[] {
   return [
-    `.TH ${roff(page.toUpperCase())} 1 "" "Shoal ${version}" "User Commands"`,
-    `.SH NAME\n${roff(page)} \\- ${roff(summary)}`,
+    `.TH ${escapeRoff(page.toUpperCase())} 1 "" "Shoal ${version}" "User Commands"`,
+    `.SH NAME\n${escapeRoff(page)} \\- ${escapeRoff(summary)}`,
   ]
 }
 
 function flagEntry({ name, short, value, help }: DescribedFlag): string {
   const letter = short === undefined ? '' : `\\-${short}, `
-  return `.TP\n.B ${letter}${roff(`--${name}`)}${value === '' ? '' : ` \\fI${roff(value)}\\fR`}\n${roff(help)}`
+  const argument = value === '' ? '' : ` \\fI${escapeRoff(value)}\\fR`
+  return `.TP\n.B ${letter}${escapeRoff(`--${name}`)}${argument}\n${escapeRoff(help)}`
 }
 
 /** `shoal-service-create` */
@@ -67,7 +68,7 @@ function pageOf(program: string, name: string): string {
   return `${program} ${name}`.replaceAll(' ', '-')
 }
 
-function roff(text: string): string {
+function escapeRoff(text: string): string {
   return text
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')

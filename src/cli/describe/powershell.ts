@@ -20,8 +20,8 @@ ${nodeLines(completionNodes(table, commands)).join('\n')}
     elseif (-not $word.StartsWith('-')) { if ($places.ContainsKey("$at/$word")) { $at = "$at/$word" } }
     elseif ($at -eq '') { $globals += $word; $skip = ${listOf(valueFlags(table).split(' | '))} -ccontains $word }
   }
-  $choices, $flags, $names, $flagNames = $places[$at]
-  if ($flagNames.ContainsKey($before[-1])) { $names = $flagNames[$before[-1]] }
+  $choices, $flags, $names, $flagValueKinds = $places[$at]
+  if ($flagValueKinds.ContainsKey($before[-1])) { $names = $flagValueKinds[$before[-1]] }
   if ($current.StartsWith('-')) { $choices = $flags }
   elseif ($names) { $choices = & $before[0] @globals __names $names 2>$null }
   $choices | Where-Object { $_ -and $_.StartsWith($current) }
@@ -33,12 +33,12 @@ ${nodeLines(completionNodes(table, commands)).join('\n')}
 function nodeLines(nodes: readonly CompletionNode[]): readonly string[] {
   return [...new Set(nodes.flatMap(({ paths }) => paths))].map(path => {
     const here = nodes.filter(({ paths }) => paths.includes(path))
-    const flagNames = here.flatMap(node => node.flagNames).map(([flag, kind]) => `'${flag}'='${kind}'`)
+    const flagValueKinds = here.flatMap(node => node.flagValueKinds).map(([flag, kind]) => `'${flag}'='${kind}'`)
     const parts = [
       listOf(here.flatMap(({ commands }) => commands.map(([word]) => word))),
       listOf(here.flatMap(({ flags }) => flags.flatMap(spellings))),
       `'${here.at(-1)?.names ?? ''}'`,
-      `@{${flagNames.join(';')}}`,
+      `@{${flagValueKinds.join(';')}}`,
     ]
     return `    '${path}' = ${parts.join(', ')}`
   })

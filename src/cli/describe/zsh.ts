@@ -30,7 +30,7 @@ fi
 `
 }
 
-function nodeCase({ paths, commands, flags, names, flagNames }: CompletionNode): string {
+function nodeCase({ paths, commands, flags, names, flagValueKinds }: CompletionNode): string {
   const described = (pairs: readonly (readonly [string, string])[]): string =>
     pairs.map(([word, what]) => quote(`${word.replaceAll(':', '\\:')}:${what}`)).join(' ')
   const shown = flags.flatMap(flag => spellings(flag).map(word => [word, flag.help] as const))
@@ -40,8 +40,9 @@ function nodeCase({ paths, commands, flags, names, flagNames }: CompletionNode):
     ...(names === undefined ? [] : [`names=${names}`]),
   ]
   const byFlag =
-    flagNames.length === 0
+    flagValueKinds.length === 0
       ? ''
-      : `\n      case $before[-1] in ${flagNames.map(([flag, kind]) => `${flag}) names=${kind} ;;`).join(' ')} esac`
+      : `\n      case $before[-1] in ` +
+        `${flagValueKinds.map(([flag, kind]) => `${flag}) names=${kind} ;;`).join(' ')} esac`
   return `    ${paths.map(path => quote(path)).join(' | ')}) ${parts.length === 0 ? ':' : parts.join('; ')}${byFlag} ;;`
 }

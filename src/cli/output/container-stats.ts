@@ -69,16 +69,16 @@ export function statsRow(ref: string, stats: ContainerStatsResponse | undefined,
 /** CPU usage in percent of one CPU: two busy CPUs are 200. */
 function cpuPercent({ cpu_stats: now, precpu_stats: before }: ContainerStatsResponse): number {
   const used = (now?.cpu_usage?.total_usage ?? 0) - (before?.cpu_usage?.total_usage ?? 0)
-  const passed = (now?.system_cpu_usage ?? 0) - (before?.system_cpu_usage ?? 0)
+  const systemCpuDelta = (now?.system_cpu_usage ?? 0) - (before?.system_cpu_usage ?? 0)
   const processors = now?.online_cpus ?? now?.cpu_usage?.percpu_usage?.length ?? 1
-  return used <= 0 || passed <= 0 ? 0 : (used / passed) * processors * 100
+  return used <= 0 || systemCpuDelta <= 0 ? 0 : (used / systemCpuDelta) * processors * 100
 }
 
 /** Memory usage without the inactive page cache, whose name depends on the cgroup version. */
 function memoryUsed(stats: ContainerStatsResponse | undefined): number {
   const { usage, stats: details } = stats?.memory_stats ?? {}
-  const files = details?.['total_inactive_file'] ?? details?.['inactive_file'] ?? 0
-  return Math.max(0, (usage ?? 0) - (files < (usage ?? 0) ? files : 0))
+  const inactiveCacheBytes = details?.['total_inactive_file'] ?? details?.['inactive_file'] ?? 0
+  return Math.max(0, (usage ?? 0) - (inactiveCacheBytes < (usage ?? 0) ? inactiveCacheBytes : 0))
 }
 
 function percent(value: number): string {

@@ -83,13 +83,13 @@ function volumesRow(volumes: readonly Volume[]): UsageRow {
 }
 
 function buildsRow(records: readonly BuildCacheRecord[]): UsageRow {
-  const own = records.filter(({ Shared }) => !Shared)
+  const unshared = records.filter(({ Shared }) => !Shared)
   const bytes = buildBytes(records)
   const usedBytes = sum(
-    own.filter(({ InUse }) => InUse),
+    unshared.filter(({ InUse }) => InUse),
     ({ Size }) => Size,
   )
-  const { Reclaimable: _withShare, ...rest } = row(
+  const { Reclaimable: _withPercentage, ...rest } = row(
     'Build Cache',
     [records.length, records.filter(({ InUse }) => InUse).length],
     bytes,

@@ -6,7 +6,7 @@ import { GoTemplate } from '../../base/go-template/template.ts'
 import { valueOfJson, type Value } from '../../base/go-template/value.ts'
 
 /** The help text of --format. */
-export const INSPECT_FORMAT = 'Output format: json or a Go template'
+export const INSPECT_FORMAT_HELP = 'Output format: json or a Go template'
 /** Generous limits for templates: the user can interrupt this process. */
 const LIMITS = { steps: 20_000_000, characters: 4 * 1024 ** 3 }
 /** In the heading of a table, template functions return column names unchanged. */

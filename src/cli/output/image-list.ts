@@ -75,19 +75,19 @@ function amountsOf({ Size = 0, SharedSize = -1, Containers = -1 }: ImageSummary)
 type Name = Pick<ImageRow, 'Repository' | 'Tag' | 'Digest'>
 
 /** Each tag with the digests of its repository, then the repositories that have a digest but no tag. */
-function namesOf({ RepoTags, RepoDigests }: ImageSummary, hasDigests: boolean): readonly Name[] {
+function namesOf({ RepoTags, RepoDigests }: ImageSummary, showsDigests: boolean): readonly Name[] {
   const tags = (RepoTags ?? []).filter(tag => tag !== `${NONE}:${NONE}`).map(tag => splitAt(tag, tag.lastIndexOf(':')))
   const digests = (RepoDigests ?? [])
     .filter(digest => digest !== `${NONE}@${NONE}`)
     .map(digest => splitAt(digest, digest.indexOf('@')))
   const digestsOf = (repository: string): readonly string[] => {
-    const own = digests.filter(([name]) => name === repository).map(([, digest]) => digest)
-    return hasDigests && own.length > 0 ? own : [NONE]
+    const repositoryDigests = digests.filter(([name]) => name === repository).map(([, digest]) => digest)
+    return showsDigests && repositoryDigests.length > 0 ? repositoryDigests : [NONE]
   }
-  const alone = digests.filter(([name]) => tags.every(([tagged]) => tagged !== name))
+  const untaggedDigests = digests.filter(([name]) => tags.every(([tagged]) => tagged !== name))
   const names = [
     ...tags.flatMap(([Repository, Tag]) => digestsOf(Repository).map(Digest => ({ Repository, Tag, Digest }))),
-    ...[...new Set(alone.map(([name]) => name))].flatMap(Repository =>
+    ...[...new Set(untaggedDigests.map(([name]) => name))].flatMap(Repository =>
       digestsOf(Repository).map(Digest => ({ Repository, Tag: NONE, Digest })),
     ),
   ]

@@ -1,7 +1,7 @@
 import type { Port } from '../../api/engine/engine-json.ts'
 
 /** A range of consecutive ports with the same mapping. */
-interface Run {
+interface PortRange {
   /** The host address and protocol of the ports. */
   readonly key: string
   readonly ip: string | undefined
@@ -12,24 +12,31 @@ interface Run {
 
 /** `80-82/tcp, 0.0.0.0:8080->80/tcp, [::]:8080->80/tcp` */
 export function portsText(ports: readonly Port[]): string {
-  const runs: Run[] = []
+  const runs: PortRange[] = []
   const remapped: string[] = []
-  for (const { IP: ip, PrivatePort: inside = 0, PublicPort: outside, Type } of ports.toSorted(byPort)) {
+  for (const { IP: ip, PrivatePort: containerPort = 0, PublicPort: hostPort, Type } of ports.toSorted(byPort)) {
     const type = Type ?? 'tcp'
     // As in docker, a port whose host port differs from its container port is never merged into a range.
-    if (outside !== undefined && outside !== inside) {
-      remapped.push(`${hostText(ip)}${outside}->${inside}/${type}`)
+    if (hostPort !== undefined && hostPort !== containerPort) {
+      remapped.push(`${hostText(ip)}${hostPort}->${containerPort}/${type}`)
       continue
     }
-    const key = `${outside === undefined ? '' : hostText(ip)}/${type}`
+    const key = `${hostPort === undefined ? '' : hostText(ip)}/${type}`
     const run = runs.findLast(one => one.key === key)
-    if (run?.last === inside - 1) run.last = inside
-    else runs.push({ key, ip: outside === undefined ? undefined : hostText(ip), type, first: inside, last: inside })
+    if (run?.last === containerPort - 1) run.last = containerPort
+    else
+      runs.push({
+        key,
+        ip: hostPort === undefined ? undefined : hostText(ip),
+        type,
+        first: containerPort,
+        last: containerPort,
+      })
   }
   return [...runs.map(runText), ...remapped].join(', ')
 }
 
-function runText({ ip, type, first, last }: Run): string {
+function runText({ ip, type, first, last }: PortRange): string {
   const range = first === last ? String(first) : `${first}-${last}`
   return ip === undefined ? `${range}/${type}` : `${ip}${range}->${range}/${type}`
 }

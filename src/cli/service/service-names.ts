@@ -111,10 +111,10 @@ export async function otherNameHint(context: CliContext, message: string, line: 
     return ''
   const services = await listServices(context)
   const specs = services.flatMap(({ Spec }) => Spec ?? [])
-  const [ofService = `${verb} NAME.1 …`, ofStack = 'stack services NAME'] = EQUIVALENTS[verb] ?? []
+  const [serviceCommand = `${verb} NAME.1 …`, stackCommand = 'stack services NAME'] = EQUIVALENTS[verb] ?? []
   for (const word of missing) {
     if (group !== 'stack' && specs.some(({ Labels }) => Labels?.[STACK_LABEL] === word))
-      return `\n${word} is a stack: shoal ${ofStack.replace('NAME', word)}`
+      return `\n${word} is a stack: shoal ${stackCommand.replace('NAME', word)}`
     const called = serviceCalled(services, word)?.Spec?.Name
     const names = specs.flatMap(({ Name = '', Labels }) =>
       [called, `${Labels?.[STACK_LABEL]}_${word}`].includes(Name) ? Name : [],
@@ -124,7 +124,7 @@ export async function otherNameHint(context: CliContext, message: string, line: 
       const stack = specs.find(({ Name }) => Name === name)?.Labels?.[STACK_LABEL]
       // Unlike scaling, `compose start` and `compose stop` keep the number of replicas.
       const line =
-        stack !== undefined && ['start', 'stop'].includes(verb) ? `compose -p ${stack} ${verb} NAME` : ofService
+        stack !== undefined && ['start', 'stop'].includes(verb) ? `compose -p ${stack} ${verb} NAME` : serviceCommand
       return `\n${name} is a service: shoal ${line.replace('NAME', name)}`
     }
     if (name !== undefined && !names.includes(word)) return `\nDid you mean the service ${names.join(' or ')}?`

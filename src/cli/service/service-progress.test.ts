@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Service, Task, TaskState } from '../../api/engine/swarm-json.ts'
-import { dueToHttpErrors, waitsForImage } from '../../api/swarm/update-messages.ts'
-import { progressOf, type Earlier } from './service-progress.ts'
+import { dueToHttpErrors, imageWaitMessage } from '../../api/swarm/update-messages.ts'
+import { progressOf, type StateBeforeChange } from './service-progress.ts'
 
-const NEW: Earlier = { ended: new Set() }
+const NEW: StateBeforeChange = { ended: new Set() }
 const SERVICE: Service = { ID: 's', Spec: { Name: 'shop_web', Mode: { Replicated: { Replicas: 2 } } } }
 
 function task(id: string, state: TaskState, more: Partial<Task> = {}, error = ''): Task {
@@ -105,7 +105,7 @@ test('an update that waits for a task with HTTP errors fails with that task, tho
 test('the progress names the nodes whose fetch an update waits for', () => {
   const noteOf = (Message: string): string =>
     progressOf({ ...SERVICE, UpdateStatus: { State: 'updating', Message } }, [], NEW).note
-  assert.equal(noteOf(waitsForImage('h2')), 'update waits for h2 to fetch the image')
+  assert.equal(noteOf(imageWaitMessage('h2')), 'update waits for h2 to fetch the image')
   assert.equal(noteOf('update in progress'), '')
 })
 

@@ -4,7 +4,7 @@ import {
   isPausedOnRequest,
   isPlannedPause,
   isWaitForImage,
-  isWaitForProof,
+  isWaitForMonitor,
   stallIn,
 } from '../../api/swarm/update-messages.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
@@ -49,7 +49,7 @@ export interface ServiceFailure {
   readonly taskId?: string
 }
 /** The state before the watched change, so that old failures are not blamed on the change. */
-export interface Earlier {
+export interface StateBeforeChange {
   /** Ids of tasks that had ended. */
   readonly ended: ReadonlySet<string>
   readonly updateStatus?: Service['UpdateStatus']
@@ -58,27 +58,28 @@ export interface Earlier {
 }
 
 /** @param tasks the tasks of the service's current spec */
-export function progressOf(service: Service, tasks: readonly Task[], earlier: Earlier): ServiceProgress {
+export function progressOf(service: Service, tasks: readonly Task[], earlier: StateBeforeChange): ServiceProgress {
   const name = service.Spec?.Name ?? ''
-  const present = tasks.filter(task => isOfThisRun(service, task))
-  const wanted = wantedOf(service, present)
-  const live = present.filter(isLive)
+  const currentRunTasks = tasks.filter(task => isOfThisRun(service, task))
+  const wanted = wantedOf(service, currentRunTasks)
+  const live = currentRunTasks.filter(isLive)
   const running =
     mustComplete(service) || (earlier.isAwaited === true && isMeantToEnd(service))
       ? []
       : live.filter(task => stateOf(task) === 'running')
-  const done = running.length + present.filter(task => isFinished(service, task)).length
+  const done = running.length + currentRunTasks.filter(task => hasCompletedAsIntended(service, task)).length
   const state = service.UpdateStatus?.State ?? ''
   const isUpdating = state === 'updating' || state === 'rollback_started'
   const isDone = done >= wanted && !isUpdating
-  const failed = present.filter(task => hasFailed(service, task) && !earlier.ended.has(task.ID ?? ''))
+  const failed = currentRunTasks.filter(task => hasFailed(service, task) && !earlier.ended.has(task.ID ?? ''))
   const last = newest(failed)
   const message = service.UpdateStatus?.Message ?? ''
   // Pausing the rollback of the watched update does not undo that update's failure.
-  const isUndone = state === 'rollback_paused' && service.UpdateStatus?.StartedAt !== earlier.updateStatus?.StartedAt
-  const isPaused = state.endsWith('paused') && isPausedOnRequest(message) && !isUndone
+  const isNewRollbackPaused =
+    state === 'rollback_paused' && service.UpdateStatus?.StartedAt !== earlier.updateStatus?.StartedAt
+  const isPaused = state.endsWith('paused') && isPausedOnRequest(message) && !isNewRollbackPaused
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
-  const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForProof(message) ? message : '')
+  const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForMonitor(message) ? message : '')
   const isCompleted = isDone && done > 0 && live.length === 0
   const common = {
     name,
@@ -94,7 +95,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   return failure === undefined ? common : { ...common, failure }
 }
 
-interface Situation {
+interface FailureInputs {
   readonly live: readonly Task[]
   readonly failed: readonly Task[]
   readonly isDone: boolean
@@ -103,24 +104,24 @@ interface Situation {
   readonly before: Service['UpdateStatus']
 }
 
-function failureOf(service: Service, situation: Situation): ServiceFailure | undefined {
+function failureOf(service: Service, situation: FailureInputs): ServiceFailure | undefined {
   const { live, failed, isDone, isPaused, before } = situation
   const last = newest(failed)
   const lastText = last === undefined ? '' : describeTaskEnd(service, last, failed.length)
   const taskRef = last?.ID === undefined ? {} : { taskId: last.ID }
   const { State: state = '', Message: message } = service.UpdateStatus ?? {}
-  const stop = isPaused ? undefined : STOP_REASONS[state ?? '']
+  const stopReason = isPaused ? undefined : STOP_REASONS[state ?? '']
   const errors = httpErrorsIn(message ?? '')
   const httpFailure = errors && { reason: `a new task fails: ${errors.counts}`, afterMs: 0, taskId: errors.taskId }
-  if (stop !== undefined && !isOldRollback(service.UpdateStatus, before))
+  if (stopReason !== undefined && !isOldRollback(service.UpdateStatus, before))
     return httpFailure === undefined
       ? {
-          reason: `${stop}: ${stallIn(message ?? '')?.reason ?? (lastText || (message ?? ''))}`,
+          reason: `${stopReason}: ${stallIn(message ?? '')?.reason ?? (lastText || (message ?? ''))}`,
           afterMs: 0,
           isFinal: true,
           ...taskRef,
         }
-      : { ...httpFailure, reason: `${stop}: ${httpFailure.reason}`, isFinal: true }
+      : { ...httpFailure, reason: `${stopReason}: ${httpFailure.reason}`, isFinal: true }
   // With the failure action `continue`, the update goes on despite HTTP errors.
   if (httpFailure !== undefined && state === 'updating') return { ...httpFailure, isFinal: false }
   if (!isDone && last !== undefined) {
@@ -137,7 +138,7 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   }
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
   // Not a failure if the task waits for the last old task, which stops once the new version has proved healthy.
-  if (unplaced === undefined || isWaitForProof(message ?? '')) return undefined
+  if (unplaced === undefined || isWaitForMonitor(message ?? '')) return undefined
   return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
 }
 
@@ -146,10 +147,17 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
  * @param tasks the tasks of the services' current specs
  */
 export function unreplacedTaskFailure(service: Service, tasks: readonly Task[]): ServiceFailure | undefined {
-  const own = tasks.filter(({ ServiceID, DesiredState }) => ServiceID === service.ID && DesiredState !== 'remove')
+  const serviceTasks = tasks.filter(
+    ({ ServiceID, DesiredState }) => ServiceID === service.ID && DesiredState !== 'remove',
+  )
   const createdMs = ({ CreatedAt = '' }: Task): number => Date.parse(CreatedAt)
-  const last = own.toSorted((a, b) => createdMs(a) - createdMs(b)).at(-1)
-  if (last === undefined || own.some(isLive) || isFinished(service, last) || last.DesiredState === 'ready')
+  const last = serviceTasks.toSorted((a, b) => createdMs(a) - createdMs(b)).at(-1)
+  if (
+    last === undefined ||
+    serviceTasks.some(isLive) ||
+    hasCompletedAsIntended(service, last) ||
+    last.DesiredState === 'ready'
+  )
     return undefined
   const { State, StartedAt } = service.UpdateStatus ?? {}
   // When an update returns to an earlier spec, that spec's old task is listed too, and is about to be replaced.
@@ -182,11 +190,11 @@ export function heldStatus(services: readonly Service[]): 0 | 1 {
 }
 
 /** Tells the user how to resume or roll back updates that are paused on request. */
-export function heldText(services: readonly string[], wayBack: string): string {
+export function heldText(services: readonly string[], rollbackCommand: string): string {
   return (
     `The update of ${services.join(', ')} is paused on request; old and new tasks run side by side.\n` +
     `  to go on:    shoal service resume ${services.join(' ')}\n` +
-    `  to go back:  ${wayBack}`
+    `  to go back:  ${rollbackCommand}`
   )
 }
 
@@ -244,7 +252,7 @@ function mustComplete({ Spec }: Service): boolean {
   return (ReplicatedJob != null || GlobalJob != null) && Spec?.Labels?.['swarm.cronjob.enable'] === undefined
 }
 
-function isFinished(service: Service, task: Task): boolean {
+function hasCompletedAsIntended(service: Service, task: Task): boolean {
   return stateOf(task) === 'complete' && isMeantToEnd(service)
 }
 

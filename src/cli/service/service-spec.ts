@@ -44,8 +44,8 @@ export async function changedServiceSpec(
   source: FlagSource,
 ): Promise<JsonObject> {
   const { flags, given } = input
-  const other = flags.rollback ? [...given].find(name => !ALLOWED_WITH_ROLLBACK.includes(name)) : undefined
-  if (other !== undefined) throw badUsage(`--rollback cannot be combined with --${other}`)
+  const conflictingFlag = flags.rollback ? [...given].find(name => !ALLOWED_WITH_ROLLBACK.includes(name)) : undefined
+  if (conflictingFlag !== undefined) throw badUsage(`--rollback cannot be combined with --${conflictingFlag}`)
   const spec = structuredClone(before ?? {}) as JsonObject
   if (flags.image !== undefined) setPath(spec, 'TaskTemplate.ContainerSpec.Image', withTag(flags.image))
   if (flags.args !== undefined) setPath(spec, 'TaskTemplate.ContainerSpec.Args', flags.args)

@@ -19,7 +19,7 @@ export const VALUE_FLAGS: readonly ValueFlag[] = [
   [
     'health-cmd',
     `${CONTAINER}.Healthcheck.Test`,
-    shellTest('Health check command; a task is unhealthy while it fails'),
+    healthCommand('Health check command; a task is unhealthy while it fails'),
   ],
   ['health-interval', `${CONTAINER}.Healthcheck.Interval`, duration('Time between health checks (default 30s)')],
   [
@@ -154,6 +154,6 @@ export function words(help: string): Flag<readonly string[] | undefined> {
   return { value: 'command', help, initial: undefined, read: commandWords, rule: 'a command' }
 }
 
-function shellTest(help: string): Flag<readonly string[] | undefined> {
+function healthCommand(help: string): Flag<readonly string[] | undefined> {
   return { ...text(help), initial: undefined, read: given => ['CMD-SHELL', given] }
 }

@@ -8,7 +8,7 @@ import { connectionLost, reconnecting } from '../up/connection.ts'
 import { CLIENT_HEADERS, readOutcome, readRevisions, type Revision } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
 import { StartFailure } from './start-failure.ts'
-import { awaitJobs, tasksOf, watchStack, type Deployment, type Watched } from './watch-stack.ts'
+import { awaitJobs, tasksOf, watchStack, type Deployment, type WatchResult } from './watch-stack.ts'
 /** Waits for the outcome of a deployment, and for the rollback that the leader makes if it has failed. */
 
 const POLL_MS = 300
@@ -26,14 +26,14 @@ export class DeploymentFailed extends ShoalError {
   readonly failure: StartFailure
   readonly rolledBackTo: number | undefined
 
-  constructor(stack: string, failure: StartFailure, { text, rolledBackTo }: Aftermath) {
+  constructor(stack: string, failure: StartFailure, { text, rolledBackTo }: RollbackOutcome) {
     super('failed-precondition', 'stack-failed', `The deployment of ${stack} ${text}`, { cause: failure })
     this.failure = failure
     this.rolledBackTo = rolledBackTo
   }
 }
 
-interface Aftermath {
+interface RollbackOutcome {
   readonly text: string
   readonly rolledBackTo?: number
 }
@@ -43,41 +43,44 @@ export async function awaitDeployment(
   context: CliContext,
   deployment: StackDeployment,
   options: AwaitOptions,
-): Promise<Watched> {
+): Promise<WatchResult> {
   try {
     return await reconnecting(context, async () => watchStack(context, deployment.stack, deployment, options))
   } catch (error) {
     if (hasRemoteCode(error, 'not-signed-in')) throw connectionLost(error)
     if (!(error instanceof StartFailure)) throw error
     printError(context, error.message)
-    const aftermath = await reconnecting(context, async () => awaitAftermath(context, deployment, options))
-    throw new DeploymentFailed(deployment.stack, error, aftermath)
+    const rollbackOutcome = await reconnecting(context, async () => awaitRollbackOutcome(context, deployment, options))
+    throw new DeploymentFailed(deployment.stack, error, rollbackOutcome)
   }
 }
 
-async function awaitAftermath(
+async function awaitRollbackOutcome(
   context: CliContext,
   deployment: StackDeployment,
   options: AwaitOptions,
-): Promise<Aftermath> {
+): Promise<RollbackOutcome> {
   const { stack, revision } = deployment
   if (revision === 0) return notRolledBack('some managers are too old to keep revisions of stacks')
-  const revisions = await awaitLeader(context, deployment)
-  const [own, next] = [revision, revision + 1].map(number => revisions.find(each => each.Number === number))
-  if (own === undefined) return { text: 'has failed, and the stack was removed.' }
-  if (own.Outcome === undefined ? deployment.isRestart : own.Outcome.State === 'succeeded')
+  const revisions = await awaitFailurePolicy(context, deployment)
+  const [watchedRevision, next] = [revision, revision + 1].map(number => revisions.find(each => each.Number === number))
+  if (watchedRevision === undefined) return { text: 'has failed, and the stack was removed.' }
+  if (watchedRevision.Outcome === undefined ? deployment.isRestart : watchedRevision.Outcome.State === 'succeeded')
     return { text: 'is not rolled back, because it did not change the version of that service.' }
   if (next?.RollbackTo !== undefined && revisionCause(next) === 'automatic-rollback')
     return awaitRollback(context, { stack, revision: next.Number }, next.RollbackTo, options)
-  if (own.RollbackNote !== undefined) return notRolledBack(own.RollbackNote)
-  const good = revisions.find(each => each.Number < revision && !each.Unconfirmed && !each.Unapproved)?.Number
-  const clientMustRollBack = own.Outcome === undefined && options.onFailure !== undefined
-  if (clientMustRollBack && good !== undefined) return rollBackForOlderManagers(context, deployment, good, options)
+  if (watchedRevision.RollbackNote !== undefined) return notRolledBack(watchedRevision.RollbackNote)
+  const lastGoodRevision = revisions.find(
+    each => each.Number < revision && !each.Unconfirmed && !each.Unapproved,
+  )?.Number
+  const clientMustRollBack = watchedRevision.Outcome === undefined && options.onFailure !== undefined
+  if (clientMustRollBack && lastGoodRevision !== undefined)
+    return rollBackForOlderManagers(context, deployment, lastGoodRevision, options)
   if (clientMustRollBack && options.onFailure === 'rollback-or-remove' && revisions[0]?.Number === 1) {
     await context.api().delete(stackPath(stack))
     return { text: 'has failed, and the stack was removed.' }
   }
-  if (good !== undefined)
+  if (lastGoodRevision !== undefined)
     return { text: `has failed, and was not rolled back. To go back: shoal stack rollback ${stack}` }
   return {
     text:
@@ -86,12 +89,15 @@ async function awaitAftermath(
   }
 }
 
-function notRolledBack(reason: string): Aftermath {
+function notRolledBack(reason: string): RollbackOutcome {
   return { text: `has failed, and was not rolled back: ${reason}` }
 }
 
 /** The stack's revisions, once the leader has carried out the failure policy or has given up. */
-async function awaitLeader(context: CliContext, { stack, revision }: StackDeployment): Promise<readonly Revision[]> {
+async function awaitFailurePolicy(
+  context: CliContext,
+  { stack, revision }: StackDeployment,
+): Promise<readonly Revision[]> {
   let lastPrinted: string | undefined
   const read = async (): Promise<readonly Revision[] | undefined> => {
     const revisions = await readRevisions(context, stack)
@@ -110,7 +116,7 @@ async function awaitRollback(
   { stack, revision }: Pick<StackDeployment, 'stack' | 'revision'>,
   target: number,
   options: AwaitOptions,
-): Promise<Aftermath> {
+): Promise<RollbackOutcome> {
   printError(context, `Rolling the stack ${stack} back to revision ${target}`)
   const before = await stackServices(context, stack)
   try {
@@ -128,7 +134,7 @@ async function rollBackForOlderManagers(
   { stack, revision }: StackDeployment,
   target: number,
   options: AwaitOptions,
-): Promise<Aftermath> {
+): Promise<RollbackOutcome> {
   await awaitJobs(context, stack)
   if ((await tasksOf(context, stack)).some(({ Status }) => Status?.Initializing))
     return notRolledBack(

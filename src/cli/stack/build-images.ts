@@ -42,10 +42,12 @@ export function printSkippedBuilds(context: CliContext, builds: readonly StackBu
 async function imagesToPush(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
   const pushed = await callImageApi(context, 'GET', '/swarm/images')
   const repositoryOf = (name: string): string => parseReference(name).repository
-  const sent = new Set(pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])))
+  const machinePushedRepositories = new Set(
+    pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])),
+  )
   const images: string[] = []
   for (const { image } of builds)
-    if (!sent.has(repositoryOf(image)) && (await hasRegistry(context, image))) images.push(image)
+    if (!machinePushedRepositories.has(repositoryOf(image)) && (await hasRegistry(context, image))) images.push(image)
   return images
 }
 

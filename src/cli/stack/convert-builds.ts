@@ -16,21 +16,22 @@ export interface StackBuild {
   readonly dockerfile?: string
 }
 
-const SERVICE = 'service:'
+const SERVICE_PREFIX = 'service:'
 
 /** The builds of a stack in dependency order: an image that is another build's context comes first. */
 export function convertBuilds(scope: Scope): readonly StackBuild[] {
   const builds = new Map<string, StackBuild>()
-  const add = (name: string, users: readonly string[]): void => {
+  const add = (name: string, dependents: readonly string[]): void => {
     const { build, image = '' } = scope.model.services[name] ?? {}
     if (build === undefined || image === '' || builds.has(name)) return
     for (const [key, value] of Object.entries(build.additional_contexts ?? {})) {
-      if (!value.startsWith(SERVICE)) continue
-      const other = value.slice(SERVICE.length)
+      if (!value.startsWith(SERVICE_PREFIX)) continue
+      const other = value.slice(SERVICE_PREFIX.length)
       const place = ['services', name, 'build', 'additional_contexts', key]
       if (!scope.model.services[other]?.image) throw faultAt(scope, place, `"${other}" is not a service with an image`)
-      if ([...users, name].includes(other)) throw faultAt(scope, place, `the build of "${other}" would need itself`)
-      add(other, [...users, name])
+      if ([...dependents, name].includes(other))
+        throw faultAt(scope, place, `the build of "${other}" would need itself`)
+      add(other, [...dependents, name])
     }
     builds.set(name, convertBuild(scope, name, image, build))
   }
@@ -42,10 +43,10 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
   const folder = dirname(scope.model.placeOf(['services', name, 'build'])?.file ?? '.')
   const { dockerfile_inline: text, context = folder, dockerfile } = build
   const contextOf = (value: string): string =>
-    value.startsWith(SERVICE)
-      ? `docker-image://${scope.model.services[value.slice(SERVICE.length)]?.image ?? ''}`
+    value.startsWith(SERVICE_PREFIX)
+      ? `docker-image://${scope.model.services[value.slice(SERVICE_PREFIX.length)]?.image ?? ''}`
       : value
-  const keyOf = (path: string): string => resolve(folder, path.replace(/^~(?=[\\/])/, homedir))
+  const sshKeyPath = (path: string): string => resolve(folder, path.replace(/^~(?=[\\/])/, homedir))
   const file = dockerfile === undefined || isAddress(context) ? dockerfile : resolve(context, dockerfile)
   const flags = {
     tag: [image, ...(build.tags ?? [])],
@@ -71,7 +72,7 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
     ulimit: Object.entries(build.ulimits ?? {}).map(([name, { soft, hard }]) => `${name}=${soft}:${hard}`),
     ...secretsOf(scope, name, build),
     ssh: Object.entries(build.ssh ?? {}).map(([id, paths]) =>
-      paths === '' ? id : `${id}=${paths.split(',').map(keyOf).join(',')}`,
+      paths === '' ? id : `${id}=${paths.split(',').map(sshKeyPath).join(',')}`,
     ),
   }
   return { image, context, ...(text === undefined ? {} : { dockerfile: text }), flags }

@@ -34,7 +34,7 @@ export async function pinRequest(
 ): Promise<StackRequest> {
   const running = options.running ?? (await stackServices(context, stack))
   const existing = new Map(running.map(service => [service.Spec?.Name, service]))
-  const [unknown, kept] = [new Set<string>(), new Set<string>()]
+  const [unresolvedImages, imagesWithOldDigest] = [new Set<string>(), new Set<string>()]
   const pin = async (wanted: ServiceSpec): Promise<ServiceSpec> => {
     const { Name = '', Labels } = wanted
     const built = options.built?.get(Labels?.[IMAGE_LABEL] ?? '')
@@ -50,17 +50,21 @@ export async function pinRequest(
     const pinned = await pinImage(wanted, hasDrifted ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )
-    if (pinned.unknown !== undefined) (imageIn(pinned.spec).digest === undefined ? unknown : kept).add(pinned.unknown)
+    if (pinned.unknown !== undefined)
+      (imageIn(pinned.spec).digest === undefined ? unresolvedImages : imagesWithOldDigest).add(pinned.unknown)
     return pinned.spec
   }
   const services = await Promise.all((request.Services ?? []).map(spec => pin(withRenamedMounts(spec, options.built))))
-  if (unknown.size > 0)
+  if (unresolvedImages.size > 0)
     context.stderr.write(
-      `Could not resolve ${[...unknown].join(', ')} to a digest at its registry: each node pulls the tag itself, so ` +
+      `Could not resolve ${[...unresolvedImages].join(', ')} to a digest at its registry: ` +
+        `each node pulls the tag itself, so ` +
         'nodes may run different versions\n',
     )
-  if (kept.size > 0)
-    context.stderr.write(`Could not check ${[...kept].join(', ')} at its registry: the known digest is kept\n`)
+  if (imagesWithOldDigest.size > 0)
+    context.stderr.write(
+      `Could not check ${[...imagesWithOldDigest].join(', ')} at its registry: the known digest is kept\n`,
+    )
   return { ...request, Services: services }
 }
 

@@ -18,7 +18,7 @@ import type { CliContext } from '../cli-context.ts'
 import { printWarnings, sopsFilesOf } from './load-for-command.ts'
 import { stackServices } from './stack-services.ts'
 
-const KEY_LENGTH = 24
+const HASH_LENGTH = 24
 
 export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes'> {
   /** The folder of the first file. */
@@ -26,7 +26,7 @@ export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchang
   /** Whether writable relative mounts may stay bind mounts when the cluster is only this computer. */
   readonly mayBind?: boolean
   /** Adapt only the mounts, and keep the semantics of `stack deploy` for everything else. */
-  readonly keepsMeanings?: boolean
+  readonly usesStackSemantics?: boolean
 }
 
 /**
@@ -37,7 +37,7 @@ export async function readProject(
   context: CliContext,
   stack: string,
   model: StackModel,
-  { folder, mayBind = true, keepsMeanings, hostNodes, unchanged, deployedVolumes }: ReadOptions,
+  { folder, mayBind = true, usesStackSemantics, hostNodes, unchanged, deployedVolumes }: ReadOptions,
 ): Promise<Project> {
   const api = context.api()
   const { Name, Swarm } = await api.get('/info')
@@ -51,11 +51,11 @@ export async function readProject(
     folder,
     nodeCount,
     localNode,
-    keepsMeanings,
+    usesStackSemantics,
     hostNodes,
     unchanged,
     deployedVolumes,
-    ...(keepsMeanings !== true && { sops }),
+    ...(usesStackSemantics !== true && { sops }),
   }
   const project = await sops.run(() => adaptProject(model, options))
   printWarnings(context, project.warnings)
@@ -106,13 +106,13 @@ async function storeFolder(
   running: readonly Service[],
 ): Promise<StoredFolder> {
   const name = stackImageName(stack, folder.name)
-  const subpath = await contentKey(folder, context.signal)
-  const same = running
+  const subpath = await contentHash(folder, context.signal)
+  const unchangedMount = running
     .flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
     .find(({ Source = '', ImageOptions }) => Source.startsWith(`${name}:`) && ImageOptions?.Subpath === subpath)
-  if (same?.Source !== undefined) return { reference: same.Source, subpath }
+  if (unchangedMount?.Source !== undefined) return { reference: unchangedMount.Source, subpath }
   const reference = await storeArchiveAsImage(context, { stack, name, open: () => packFolder(folder, subpath) })
-  if ((await contentKey(folder, context.signal)) !== subpath) throw filesChanged(`the files of ${name}`)
+  if ((await contentHash(folder, context.signal)) !== subpath) throw filesChanged(`the files of ${name}`)
   return { reference, subpath }
 }
 
@@ -131,14 +131,14 @@ function packFolder({ entries }: Pick<ShippedFolder, 'entries'>, top: string): R
 }
 
 /** A hash of a folder's file names, contents, modes and links. Modification times are left out. */
-export async function contentKey({ entries }: ShippedFolder, signal: AbortSignal): Promise<string> {
+export async function contentHash({ entries }: ShippedFolder, signal: AbortSignal): Promise<string> {
   const hash = createSha256()
   const timeless = entries.map(entry => ({ ...entry, mtimeMs: 0 }))
   for await (const chunk of packFolder({ entries: timeless }, 'files') as AsyncIterable<Uint8Array>) {
     signal.throwIfAborted()
     hash.update(chunk)
   }
-  return hash.digest('hex').slice(0, KEY_LENGTH)
+  return hash.digest('hex').slice(0, HASH_LENGTH)
 }
 
 function filesChanged(what: string, cause?: unknown): ShoalError {

@@ -39,11 +39,11 @@ export async function readOutcome(
   createdAt?: string,
 ): Promise<RevisionState> {
   const revisions = await readRevisions(context, stack)
-  const own = revisions.find(each => each.Number === number && each.CreatedAt === (createdAt ?? each.CreatedAt))
+  const revision = revisions.find(each => each.Number === number && each.CreatedAt === (createdAt ?? each.CreatedAt))
   const newer = revisions.find(each => each.Number > number && revisionCause(each) !== 'outside-change')
-  const outcome = own?.Outcome
-  if (own !== undefined && (outcome === undefined ? newer === undefined : outcome.State !== 'superseded'))
-    return { outcome, createdAt: own.CreatedAt, isOutdated: newer !== undefined }
+  const outcome = revision?.Outcome
+  if (revision !== undefined && (outcome === undefined ? newer === undefined : outcome.State !== 'superseded'))
+    return { outcome, createdAt: revision.CreatedAt, isOutdated: newer !== undefined }
   const what =
     newer === undefined
       ? `this deployment (revision ${number}) has ended, because ${outcome?.Reason ?? 'its stack was removed'}`

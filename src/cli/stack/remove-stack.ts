@@ -18,13 +18,13 @@ export async function removeStack(
     : await removeOneByOne(context, name)
   if (!hasRemoved && !mayBeEmpty) context.stderr.write(`Nothing found in stack: ${name}\n`)
   const isGone = async (): Promise<boolean> => (await api.get('/tasks', { filters: stackFilter(name) })).length === 0
-  const pace = { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS }
-  if (!wait || (await poll(isGone, { ...pace, timeoutMs: SILENT_WAIT_MS }))) return
+  const pollOptions = { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS }
+  if (!wait || (await poll(isGone, { ...pollOptions, timeoutMs: SILENT_WAIT_MS }))) return
   context.stderr.write(
     `Still waiting for tasks of ${name} to stop: see "shoal stack ps ${name}". If their node is down, bring it back ` +
       'or remove it. Ctrl-C ends only the wait.\n',
   )
-  await poll(isGone, pace)
+  await poll(isGone, pollOptions)
 }
 
 async function removeAtomically(context: CliContext, name: string): Promise<boolean> {

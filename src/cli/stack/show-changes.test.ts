@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { StackChange } from '../../api/engine/stack-json.ts'
-import { countChanges, showChanges } from './show-changes.ts'
+import { countChanges, formatChanges } from './show-changes.ts'
 
 const CHANGES: readonly StackChange[] = [
   { Kind: 'network', Name: 'shop_default', Action: 'none', Fields: [] },
@@ -25,7 +25,7 @@ const CHANGES: readonly StackChange[] = [
 
 test('a plan prints a line per changed object, with its changed fields below', () => {
   assert.equal(
-    showChanges(CHANGES),
+    formatChanges(CHANGES),
     `~ service shop_web: 2 tasks end, new tasks go to alpha (1)
     TaskTemplate.ContainerSpec.Image: web:1 -> web:2
     ! 1 task has no place now: no suitable node

@@ -8,7 +8,7 @@ const VALUE_LENGTH = 200
 const FIELDS_OF_NEW = ['TaskTemplate.ContainerSpec.Image', 'Mode.Replicated.Replicas', 'EndpointSpec.Ports']
 
 /** Changes as text: a line per object, and one per changed field; '' without changes. */
-export function showChanges(changes: readonly StackChange[], describe = apiFields): string {
+export function formatChanges(changes: readonly StackChange[], describe = apiFields): string {
   return changes.flatMap(change => linesOf(change, describe)).join('\n')
 }
 

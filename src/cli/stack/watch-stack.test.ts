@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../../api/swarm/stack.ts'
-import { jobsBehind } from '../../api/engine/stack-jobs.ts'
+import { jobsRequiredBy } from '../../api/engine/stack-jobs.ts'
 import { progressLines } from './watch-stack.ts'
 
 /** The jobs whose failure fails the wait for one service, given the dependencies of each service. */
@@ -12,7 +12,7 @@ function blockers(dependencies: Readonly<Record<string, string>>, watched = 'web
       Labels: { [STACK_LABEL]: 'shop', [COMPOSE_SERVICE_LABEL]: name, 'shoal.depends-on': label },
     },
   }))
-  return jobsBehind(services, [`shop_${watched}`]).map(({ Spec }) => Spec?.Name)
+  return jobsRequiredBy(services, [`shop_${watched}`]).map(({ Spec }) => Spec?.Name)
 }
 
 test('an optional job blocks no service, directly or indirectly', () => {

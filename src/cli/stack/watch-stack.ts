@@ -2,9 +2,9 @@
 import type { RolloutOutcome, Service, Task } from '../../api/engine/swarm-json.ts'
 import { updateLabelsOf } from '../../api/swarm/labels/update-labels.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
-import { jobsAmong, jobsBehind, runningJobs } from '../../api/engine/stack-jobs.ts'
+import { jobsAmong, jobsRequiredBy, runningJobs } from '../../api/engine/stack-jobs.ts'
 import { WARNING_PREFIX } from '../../api/swarm/task-state.ts'
-import { isWaitForProof } from '../../api/swarm/update-messages.ts'
+import { isWaitForMonitor } from '../../api/swarm/update-messages.ts'
 import { poll } from '../../base/async/poll.ts'
 import { humanDuration } from '../../base/duration.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -46,12 +46,12 @@ export interface Deployment {
   /** The deployment only restarts tasks, and so created no revision. */
   readonly isRestart?: boolean
   /** An earlier command created the revision, and this one resumes waiting for it. */
-  readonly isTakenOver?: boolean
+  readonly isResumed?: boolean
   /** Once the revision has succeeded, the services that it has not changed do not matter. */
   readonly awaitsRevisionOnly?: boolean
 }
 
-export interface Watched {
+export interface WatchResult {
   /** Services whose updates are paused on request. */
   readonly paused: readonly string[]
 }
@@ -67,65 +67,71 @@ export async function watchStack(
   stack: string,
   deployment: Deployment,
   options: { readonly quiet: boolean },
-): Promise<Watched> {
+): Promise<WatchResult> {
   const { clock } = context
   const lines = new LiveLines(context, options.quiet)
   let ended: ReadonlySet<string> | undefined
   const failures = new FailureWatch()
   const stall = new StallWatch(clock.monotonicMs())
-  let stableMs: number | undefined
+  let allDoneSinceMs: number | undefined
   let revision: RevisionState | undefined
   for (;;) {
     if (deployment.revision) revision = await readOutcome(context, stack, deployment.revision, revision?.createdAt)
     const { outcome, isOutdated = false } = revision ?? {}
-    const [found, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
+    const [allStackServices, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
     // An earlier command's revision may be rolling out services that this request does not include.
-    const isWhole = deployment.isPartial !== true
-    const services = found.filter(
+    const watchesWholeStack = deployment.isPartial !== true
+    const services = allStackServices.filter(
       ({ Spec, Rollout }) =>
-        isWhole ||
+        watchesWholeStack ||
         deployment.services.includes(Spec?.Name ?? '') ||
-        (deployment.isTakenOver && Rollout?.State === 'running'),
+        (deployment.isResumed && Rollout?.State === 'running'),
     )
     ended ??= endedBefore(services, tasks)
     const all = progressOfAll(deployment, services, tasks, ended)
     const nowMs = clock.monotonicMs()
-    const withJobs = withFailedJobs(all, found, tasks)
-    if (outcome?.State === 'failed') throw await storedFailure(context, outcome, withJobs, found, deployment)
-    const isOver = outcome?.State === 'succeeded' && (isOutdated || deployment.awaitsRevisionOnly === true)
+    const withJobs = withFailedJobs(all, allStackServices, tasks)
+    if (outcome?.State === 'failed') throw await storedFailure(context, outcome, withJobs, allStackServices, deployment)
+    const canStopWatching = outcome?.State === 'succeeded' && (isOutdated || deployment.awaitsRevisionOnly === true)
     const isRollingOut = (name: string): boolean =>
       outcome?.State === 'running' ||
-      found.some(({ Spec, Rollout }) => Spec?.Name === name && Rollout?.State === 'running')
+      allStackServices.some(({ Spec, Rollout }) => Spec?.Name === name && Rollout?.State === 'running')
     const isDone = all.every(isDoneOrPaused)
     const unproven = services.filter(
       service => !isKnownStable(service, deployment, { tasks, all, nowMs: clock.nowMs() }),
     )
-    const leftMs = isDone ? (stableMs ??= nowMs) + monitorMs(unproven) - nowMs : Infinity
-    if (!isDone) stableMs = undefined
-    lines.show(progressLines(all, leftMs))
-    if (isOver) return { paused: [] }
+    const monitorLeftMs = isDone ? (allDoneSinceMs ??= nowMs) + monitorMs(unproven) - nowMs : Infinity
+    if (!isDone) allDoneSinceMs = undefined
+    lines.show(progressLines(all, monitorLeftMs))
+    if (canStopWatching) return { paused: [] }
     for (const progress of withJobs.filter(({ name }) => !isRollingOut(name))) {
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
       const rollout = service && newRolloutOf(service, deployment)
       if (rollout?.State === 'failed')
-        throw await storedFailure(context, { ...rollout, Service: progress.name }, withJobs, found, deployment)
+        throw await storedFailure(
+          context,
+          { ...rollout, Service: progress.name },
+          withJobs,
+          allStackServices,
+          deployment,
+        )
       const failure = failures.check(progress, nowMs)
       if (failure === undefined) continue
       const advice = oldPauseAdvice(service, deployment)
       throw await startFailure(context, progress.name, await withCause(context, service, failure), advice)
     }
-    if (leftMs <= 0 && (all.some(({ isHeld }) => isHeld) || !all.some(({ name }) => isRollingOut(name)))) {
+    if (monitorLeftMs <= 0 && (all.some(({ isHeld }) => isHeld) || !all.some(({ name }) => isRollingOut(name)))) {
       printTaskWarnings(context, services, tasks)
       return reportPausedUpdates(context, stack, services, all)
     }
-    const isBusy = all.some(({ note }) => isWaitForProof(note)) || runningJobs(found, tasks).length > 0
+    const isBusy = all.some(({ note }) => isWaitForMonitor(note)) || runningJobs(allStackServices, tasks).length > 0
     const stalledMs = stall.check(tasks, isBusy, nowMs)
-    const late = all.find(service => !isDoneOrPaused(service))
-    if (late !== undefined && stalledMs > stallTimeoutMs([...services, ...deployment.before])) {
-      const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}; ${late.note}`
+    const pendingService = all.find(service => !isDoneOrPaused(service))
+    if (pendingService !== undefined && stalledMs > stallTimeoutMs([...services, ...deployment.before])) {
+      const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}; ${pendingService.note}`
       const error =
         stillInitializing(services, tasks) ??
-        (isRollingOut(late.name) ? undefined : await startFailure(context, late.name, { reason }))
+        (isRollingOut(pendingService.name) ? undefined : await startFailure(context, pendingService.name, { reason }))
       if (error !== undefined) throw error
       // The revision gets no outcome before somebody resumes the update.
       if (all.some(({ isPaused }) => isPaused)) return reportPausedUpdates(context, stack, services, all)
@@ -137,10 +143,10 @@ export async function watchStack(
 /** Only a task state that is new for its slot counts as progress, so that restarts and scheduled runs do not. */
 class StallWatch {
   readonly #reached = new Set<string>()
-  #progressMs: number
+  #lastProgressMs: number
 
   constructor(nowMs: number) {
-    this.#progressMs = nowMs
+    this.#lastProgressMs = nowMs
   }
 
   /** @returns the time since the last progress */
@@ -148,8 +154,8 @@ class StallWatch {
     const { size } = this.#reached
     for (const { ServiceID, Slot, NodeID, Status } of tasks)
       this.#reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
-    if (this.#reached.size > size || isBusy) this.#progressMs = nowMs
-    return nowMs - this.#progressMs
+    if (this.#reached.size > size || isBusy) this.#lastProgressMs = nowMs
+    return nowMs - this.#lastProgressMs
   }
 }
 
@@ -198,13 +204,13 @@ async function storedFailure(
 ): Promise<StartFailure> {
   const isBlamed = (each: ServiceProgress): boolean =>
     each.name === name || (taskId !== undefined && each.failure?.taskId === taskId)
-  const seen = all.find(each => each.failure !== undefined && isBlamed(each))
-  const service = services.find(({ Spec }) => Spec?.Name === seen?.name)
-  if (seen?.failure === undefined || service === undefined) return startFailure(context, name, { reason, taskId })
+  const blamed = all.find(each => each.failure !== undefined && isBlamed(each))
+  const service = services.find(({ Spec }) => Spec?.Name === blamed?.name)
+  if (blamed?.failure === undefined || service === undefined) return startFailure(context, name, { reason, taskId })
   return startFailure(
     context,
-    seen.name,
-    { taskId, ...(await withCause(context, service, seen.failure)) },
+    blamed.name,
+    { taskId, ...(await withCause(context, service, blamed.failure)) },
     oldPauseAdvice(service, deployment),
   )
 }
@@ -241,7 +247,7 @@ function reportPausedUpdates(
   stack: string,
   services: readonly Service[],
   all: readonly ServiceProgress[],
-): Watched {
+): WatchResult {
   const paused = all.filter(({ isPaused }) => isPaused).map(({ name }) => name)
   if (paused.length === 0) return { paused }
   printError(context, heldText(paused, `shoal stack rollback ${stack}`))
@@ -266,8 +272,12 @@ function progressOfAll(
   const awaited = jobsAmong(services)
   const present = services.map(service => {
     const updateStatus = before.find(({ ID }) => ID === service.ID)?.UpdateStatus
-    const own = tasks.filter(task => task.ServiceID === service.ID)
-    const progress = progressOf(service, own, { ended, updateStatus, isAwaited: awaited.has(service.Spec?.Name ?? '') })
+    const serviceTasks = tasks.filter(task => task.ServiceID === service.ID)
+    const progress = progressOf(service, serviceTasks, {
+      ended,
+      updateStatus,
+      isAwaited: awaited.has(service.Spec?.Name ?? ''),
+    })
     // A rollout can succeed despite failed tasks, if the service's update settings tolerate them.
     const hasSucceeded = newRolloutOf(service, { before })?.State === 'succeeded'
     return hasSucceeded ? { ...progress, isDone: true, failure: undefined } : progress
@@ -284,7 +294,7 @@ function withFailedJobs(
 ): readonly ServiceProgress[] {
   const byName = new Map(all.map(progress => [progress.name, progress]))
   const unfinished = all.filter(progress => !isDoneOrPaused(progress)).map(({ name }) => name)
-  for (const job of jobsBehind(services, unfinished)) {
+  for (const job of jobsRequiredBy(services, unfinished)) {
     const name = job.Spec?.Name ?? ''
     const progress = byName.get(name) ?? { name, done: 0, wanted: 1, note: '', isDone: false }
     byName.set(name, { ...progress, failure: progress.failure ?? unreplacedTaskFailure(job, tasks) })
@@ -310,29 +320,29 @@ function monitorMs(services: readonly Service[]): number {
 }
 
 /** A large stack gets a total, and lines only for the services that are not done. */
-export function progressLines(all: readonly ServiceProgress[], leftMs: number): readonly string[] {
-  if (all.length <= LISTED_SERVICES_MAX) return all.map(service => progressLine(service, leftMs))
-  const open = all.filter(({ isDone, isHeld }) => !isDone || isHeld)
+export function progressLines(all: readonly ServiceProgress[], monitorLeftMs: number): readonly string[] {
+  if (all.length <= LISTED_SERVICES_MAX) return all.map(service => progressLine(service, monitorLeftMs))
+  const pending = all.filter(({ isDone, isHeld }) => !isDone || isHeld)
   const total = {
     name: 'Services',
-    done: all.length - open.length,
+    done: all.length - pending.length,
     wanted: all.length,
     note: '',
-    isDone: open.length === 0,
+    isDone: pending.length === 0,
   }
-  return [total, ...open].map(each => progressLine(each, leftMs))
+  return [total, ...pending].map(each => progressLine(each, monitorLeftMs))
 }
 
 function progressLine(
   { name, done, wanted, note, isDone, isHeld, isCompleted }: ServiceProgress,
-  leftMs: number,
+  monitorLeftMs: number,
 ): string {
   const count = `${name}: ${Math.min(done, wanted)} of ${wanted}`
   if (isHeld === true) return `${count}, paused`
   if (isCompleted === true) return `${count}, completed`
   if (!isDone) return `${count}${note === '' ? '' : ` (${note})`}`
-  return leftMs > 0 && leftMs < Infinity
-    ? `${count}, monitored for ${Math.round(leftMs / 1000)} more seconds`
+  return monitorLeftMs > 0 && monitorLeftMs < Infinity
+    ? `${count}, monitored for ${Math.round(monitorLeftMs / 1000)} more seconds`
     : `${count}, done`
 }
 

@@ -17,7 +17,7 @@ import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
 /** Names for directories of Let's Encrypt, from its documentation. */
-const DIRECTORIES: Readonly<Record<string, string>> = {
+const ACME_DIRECTORIES: Readonly<Record<string, string>> = {
   letsencrypt: 'https://acme-v02.api.letsencrypt.org/directory',
   'letsencrypt-staging': 'https://acme-staging-v02.api.letsencrypt.org/directory',
 }
@@ -113,9 +113,9 @@ export function httpLabels(
   given: ReadonlySet<string>,
 ): readonly (readonly [string, string])[] {
   const directory = flags['acme-directory']
-  const isOn = given.has('http-ingress') ? flags['http-ingress'] : (directory ?? '') !== ''
+  const isIngressEnabled = given.has('http-ingress') ? flags['http-ingress'] : (directory ?? '') !== ''
   return [
-    ...(given.has('http-ingress') || isOn ? [[HTTP_INGRESS, String(isOn)] as const] : []),
+    ...(given.has('http-ingress') || isIngressEnabled ? [[HTTP_INGRESS, String(isIngressEnabled)] as const] : []),
     ...(directory === undefined ? [] : [[ACME_DIRECTORY, directoryUrl(directory)] as const]),
     ...PLAIN_LABELS.flatMap(([flag, label]) => {
       const value = flags[flag]
@@ -145,8 +145,8 @@ export function rethrowWithFlags(error: unknown): never {
 }
 
 function directoryUrl(text: string): string {
-  const url = DIRECTORIES[text] ?? text
+  const url = ACME_DIRECTORIES[text] ?? text
   if (url !== '' && !(URL.canParse(url) && url.startsWith('https://')))
-    throw badUsage(`--acme-directory: "${text}" is not ${Object.keys(DIRECTORIES).join(', ')} or an https:// URL`)
+    throw badUsage(`--acme-directory: "${text}" is not ${Object.keys(ACME_DIRECTORIES).join(', ')} or an https:// URL`)
   return url
 }

@@ -5,7 +5,7 @@ import { badUsage } from '../command/parse.ts'
 import { readFrames } from '../output/framed-stream.ts'
 import { writeOutput } from '../output/write-output.ts'
 
-const DETACH_KEYS = 'ctrl-p,ctrl-q'
+const DEFAULT_DETACH_KEYS = 'ctrl-p,ctrl-q'
 
 export interface RelayOptions {
   /** The program has a terminal; its output comes without frames. */
@@ -40,8 +40,8 @@ export async function relayStdio(
 }
 
 /** @throws ShoalError `bad-usage` */
-export function detachKeysOf(text = DETACH_KEYS): readonly number[] {
-  const keys = parseDetachKeys(text === '' ? DETACH_KEYS : text)
+export function detachKeysOf(text = DEFAULT_DETACH_KEYS): readonly number[] {
+  const keys = parseDetachKeys(text === '' ? DEFAULT_DETACH_KEYS : text)
   if (keys === undefined) throw badUsage(`invalid detach keys (${text}): use the form ctrl-p,ctrl-q or ctrl-x`)
   return keys
 }

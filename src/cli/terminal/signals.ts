@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
 import type { CliContext } from '../cli-context.ts'
 
-const SIGNALS = [
+const FORWARDED_SIGNALS = [
   'SIGHUP',
   'SIGINT',
   'SIGQUIT',
@@ -28,10 +28,10 @@ export function forwardSignals(context: CliContext, send: (signal: string) => Pr
     // Ignores errors: if the container has exited, its exit status follows.
     send(signal).catch(() => undefined)
   }
-  for (const signal of SIGNALS) process.on(signal, forward)
+  for (const signal of FORWARDED_SIGNALS) process.on(signal, forward)
   return {
     [Symbol.dispose]: () => {
-      for (const signal of SIGNALS) process.off(signal, forward)
+      for (const signal of FORWARDED_SIGNALS) process.off(signal, forward)
     },
   }
 }

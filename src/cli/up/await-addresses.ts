@@ -48,10 +48,10 @@ async function awaitService(
     const { Sockets, RunningMs = 0 } = await readListeners(context, ID)
     // With no task to inspect, keep the last result, so that a task that crashes before it listens is reported.
     if (Sockets === undefined) return true
-    const isFirst = closed.fault === undefined
+    const isFirstFault = closed.fault === undefined
     closed = findClosedPorts(name, targets, Sockets)
     if (closed.fault === undefined || RunningMs >= (Sockets.length > 0 ? OTHER_PORTS_MS : listenTimeoutMs)) return true
-    if (isFirst) printError(context, `Waiting, since ${closed.fault}`)
+    if (isFirstFault) printError(context, `Waiting, since ${closed.fault}`)
     return false
   }
   await poll(isDecided, {

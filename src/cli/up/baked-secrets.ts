@@ -11,7 +11,10 @@ const COPY = /^[ \t]*(?:COPY|ADD)[ \t]+(.*)$/gim
 const ENV_FILE = /^\.env(\.(?!example$|sample$|template$|dist$).+)?$/
 
 /** Warnings about environment files and files of secrets that a Dockerfile copies into its image. */
-export async function bakedSecrets(builds: readonly StackBuild[], model: StackModel): Promise<readonly string[]> {
+export async function bakedSecretWarnings(
+  builds: readonly StackBuild[],
+  model: StackModel,
+): Promise<readonly string[]> {
   const secrets = Object.values(model.secrets).flatMap(({ file }) => file ?? [])
   const warnings = new Set<string>()
   for (const { context, dockerfile: text, flags } of builds) {

@@ -30,7 +30,7 @@ export interface Risk {
   readonly text: string
 }
 
-export class Unconfirmed extends ShoalError {
+export class UnconfirmedRisksError extends ShoalError {
   readonly risks: readonly Risk[]
 
   constructor(risks: readonly Risk[]) {
@@ -69,7 +69,7 @@ export async function risksOf(
   request: StackRequest,
   running: readonly Service[],
 ): Promise<readonly Risk[]> {
-  const ofServices = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
+  const serviceWarnings = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
     const service = running.find(({ Spec }) => Spec?.Name === change.Name)
     if (service === undefined || change.Action === 'none') return []
     const wanted =
@@ -91,7 +91,7 @@ export async function risksOf(
       kind: 'interruption',
       text: `${name} is still initialising its data, which a stop may leave incomplete`,
     })),
-    ...[...new Set((await Promise.all(ofServices)).flat())].map(text => ({ kind: 'data', text }) as const),
+    ...[...new Set((await Promise.all(serviceWarnings)).flat())].map(text => ({ kind: 'data', text }) as const),
   ]
 }
 
@@ -100,11 +100,11 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
   const risks: Risk[] = []
   for (const wanted of Services ?? []) {
     const service = running.find(({ Spec }) => Spec?.Name === wanted.Name)
-    const named = service?.Spec?.Labels?.[STACK_IMAGE_LABEL]
+    const lastFileImage = service?.Spec?.Labels?.[STACK_IMAGE_LABEL]
     const [from, to] = [imageIn(service?.Spec).tag, imageIn(wanted).tag]
-    if (named === undefined || from === parseImage(named).tag || !isNewerTag(from, to)) continue
+    if (lastFileImage === undefined || from === parseImage(lastFileImage).tag || !isNewerTag(from, to)) continue
     // If the file's image is unchanged, the service keeps any newer image that its update policy allows.
-    if (named === wanted.Labels?.[STACK_IMAGE_LABEL] && !(await hasImageDrifted(wanted, service))) continue
+    if (lastFileImage === wanted.Labels?.[STACK_IMAGE_LABEL] && !(await hasImageDrifted(wanted, service))) continue
     const text =
       `${wanted.Name} runs ${from}, and would go back to ${to}, which may not read the newer version's data. ` +
       `To stay, write ${from} in the file`
@@ -119,9 +119,9 @@ function findRenamedService(
   request: StackRequest,
   running: readonly Service[],
 ): ServiceSpec | undefined {
-  const lostWith = (spec: ServiceSpec): number => detachedMounts({ Name: '' }, Spec, spec).length
+  const countLostMounts = (spec: ServiceSpec): number => detachedMounts({ Name: '' }, Spec, spec).length
   return request.Services?.filter(spec => !running.some(each => each.Spec?.Name === spec.Name)).sort(
-    (a, b) => lostWith(a) - lostWith(b),
+    (a, b) => countLostMounts(a) - countLostMounts(b),
   )[0]
 }
 
@@ -140,20 +140,25 @@ export async function warnOfAnonymousVolumes(context: CliContext, services: read
 /** Adds advice to the error for a published port that another service already uses. */
 export function withPortConflictHint(error: unknown, stack: string): unknown {
   if (!(error instanceof ShoalError) || !hasRemoteCode(error, 'port-in-use')) return error
-  const [own = '', other = ''] = captureText(error, 'portConflict')
-  const remedy = other.startsWith(`${stack}_`)
+  const [ownService = '', conflictingService = ''] = captureText(error, 'portConflict')
+  const remedy = conflictingService.startsWith(`${stack}_`)
     ? 'If the service was renamed, add --prune.'
-    : `${other} is not in the stack ${stack}: publish another port for ${own}. If only the folder was renamed, give ` +
+    : `${conflictingService} is not in the stack ${stack}: publish another port for ${ownService}. ` +
+      `If only the folder was renamed, give ` +
       'the name of its stack with -p.'
   return new ShoalError(error.kind, error.code, `${error.message}\n${remedy}`, { cause: error })
 }
 
 /** @throws ShoalError `not-confirmed` */
-export async function confirmRisks(context: CliContext, risks: readonly Risk[], isAgreed: boolean): Promise<void> {
+export async function confirmRisks(
+  context: CliContext,
+  risks: readonly Risk[],
+  skipsConfirmation: boolean,
+): Promise<void> {
   if (risks.length === 0) return
   for (const { text } of risks) printError(context, `Warning: ${text}`)
-  if (isAgreed || (isInteractive(context) && (await confirm(context, 'Deploy anyway?')))) return
-  throw new Unconfirmed(risks)
+  if (skipsConfirmation || (isInteractive(context) && (await confirm(context, 'Deploy anyway?')))) return
+  throw new UnconfirmedRisksError(risks)
 }
 
 export function isInteractive({ stdin, stdout }: CliContext): boolean {

@@ -9,9 +9,9 @@ import { fieldChanges } from '../../http/convert/field-changes.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { foldWarnings } from '../stack/load-for-command.ts'
 import { withImageNames } from '../stack/project.ts'
-import { bakedSecrets } from './baked-secrets.ts'
+import { bakedSecretWarnings } from './baked-secrets.ts'
 import { lostVariableRisks, repositoryOf } from './check-plan.ts'
-import { showPlan } from './show-plan.ts'
+import { formatPlan } from './show-plan.ts'
 
 async function load({ path: folder }: ProjectFolder): Promise<StackModel> {
   return withImageNames(
@@ -28,7 +28,7 @@ function planOf(before: ServiceSpec, after: ServiceSpec, showsValues = false): s
     Action: 'update',
     Fields: fieldChanges(before, after),
   }
-  return showPlan([change], { request: { Services: [wanted] }, running: [{ Spec }], showsValues })
+  return formatPlan([change], { request: { Services: [wanted] }, running: [{ Spec }], showsValues })
 }
 
 test('a plan shows no value in which a password may be, unless it is asked to', () => {
@@ -116,7 +116,7 @@ test('a Dockerfile that copies .env or a secret gets a warning', async () => {
       ...files,
     })
     const model = await load(folder)
-    return (await bakedSecrets(convertBuilds({ stack: 'shop', model, isShoal: true }), model)).join()
+    return (await bakedSecretWarnings(convertBuilds({ stack: 'shop', model, isShoal: true }), model)).join()
   }
   assert.match(await warningsOf({ Dockerfile: 'FROM x\nCOPY --chown=1 . /app' }), /copies \.env, keys\/a into/)
   assert.match(await warningsOf({ Dockerfile: 'FROM x\nCOPY ["keys", "/k"]' }), /copies keys\/a into/)

@@ -33,23 +33,24 @@ export interface Cluster extends Disposable {
   /** Display name: the Docker context's name and its address. */
   readonly title: string
   /** The Docker context's name if `up` picked it implicitly, in which case other commands would not use it. */
-  readonly unselected: string | undefined
+  readonly implicitContext: string | undefined
 }
 
 /** @throws ShoalError `no-cluster-chosen` */
-export async function openCluster(given: CliContext): Promise<Cluster> {
-  const isLocalDaemonCandidate = candidateClusters(given).length > 0 && (await hasOwnCluster(given, DEFAULT_HOST))
-  const unselected = onlyCluster(given, () => isLocalDaemonCandidate)
-  const connection = { ...given.connection, ...(unselected !== undefined && { context: unselected }) }
-  const surroundings = { environment: given.environment, connection }
-  const login = await shareLogin(await resolveEndpoint(surroundings))
-  const api = new ApiClient(login.endpoint, text => printError(given, `WARNING: ${text}`))
-  const [name, address] = [currentContext(surroundings), describeEndpoint(login.endpoint)]
+export async function openCluster(baseContext: CliContext): Promise<Cluster> {
+  const isLocalDaemonCandidate =
+    candidateClusters(baseContext).length > 0 && (await mayHaveUnknownCluster(baseContext, DEFAULT_HOST))
+  const unselected = onlyCluster(baseContext, () => isLocalDaemonCandidate)
+  const connection = { ...baseContext.connection, ...(unselected !== undefined && { context: unselected }) }
+  const settings = { environment: baseContext.environment, connection }
+  const login = await shareLogin(await resolveEndpoint(settings))
+  const api = new ApiClient(login.endpoint, text => printError(baseContext, `WARNING: ${text}`))
+  const [name, address] = [currentContext(settings), describeEndpoint(login.endpoint)]
   return {
     ...login,
-    context: changedContext(given, { api: () => api, connection }),
+    context: changedContext(baseContext, { api: () => api, connection }),
     title: name === DEFAULT_CONTEXT ? address : `${name} (${address})`,
-    unselected,
+    implicitContext: unselected,
   }
 }
 
@@ -57,10 +58,10 @@ export async function openCluster(given: CliContext): Promise<Cluster> {
  * The context of the only known cluster, if no flag, variable or `context use` selects a daemon.
  * @throws ShoalError `no-cluster-chosen` if there are several candidates
  */
-export function onlyCluster(surroundings: ConnectionSettings, hasOwnDaemon: () => boolean): string | undefined {
-  const names = candidateClusters(surroundings)
+export function onlyCluster(settings: ConnectionSettings, isLocalDaemonAnOption: () => boolean): string | undefined {
+  const names = candidateClusters(settings)
   if (names.length === 0) return undefined
-  const candidates = hasOwnDaemon() ? [...names, `${DEFAULT_CONTEXT} (this computer)`] : names
+  const candidates = isLocalDaemonAnOption() ? [...names, `${DEFAULT_CONTEXT} (this computer)`] : names
   if (candidates.length === 1) return names[0]
   throw new ShoalError(
     'failed-precondition',
@@ -71,16 +72,16 @@ export function onlyCluster(surroundings: ConnectionSettings, hasOwnDaemon: () =
 }
 
 /** The names of the known clusters; none if the user has selected a daemon. */
-export function candidateClusters(surroundings: ConnectionSettings): readonly string[] {
-  const { environment, connection = {} } = surroundings
+export function candidateClusters(settings: ConnectionSettings): readonly string[] {
+  const { environment, connection = {} } = settings
   const named = connection.context ?? connection.host ?? hostVariable(environment)
   if ((named ?? variable(environment, 'DOCKER_CONTEXT')) !== undefined) return []
-  if (![DEFAULT_CONTEXT, ...DESKTOP_CONTEXTS].includes(currentContext(surroundings))) return []
+  if (![DEFAULT_CONTEXT, ...DESKTOP_CONTEXTS].includes(currentContext(settings))) return []
   return new KnownMachines(environment).clusters().map(({ name }) => name)
 }
 
 /** Whether the daemon at this local address may belong to a cluster that has no context. */
-export async function hasOwnCluster(
+export async function mayHaveUnknownCluster(
   { environment, signal }: Pick<CliContext, 'environment' | 'signal'>,
   address: string,
 ): Promise<boolean> {
@@ -107,7 +108,7 @@ export function changedContext(context: CliContext, changes: Partial<CliContext>
  */
 export async function reconnecting<T>(context: CliContext, work: () => Promise<T>): Promise<T> {
   const { clock, signal } = context
-  let lostMs = -Infinity
+  let outageStartMs = -Infinity
   for (;;) {
     const beganMs = clock.monotonicMs()
     try {
@@ -117,11 +118,11 @@ export async function reconnecting<T>(context: CliContext, work: () => Promise<T
       const [cause] = messageOf(error).split('\n')
       const nowMs = clock.monotonicMs()
       // An attempt that outlasted any connect timeout must have been connected, so this is a new outage.
-      if (lostMs === -Infinity || nowMs - beganMs > 2 * RECONNECT_TIMEOUT_MS) {
-        lostMs = nowMs
+      if (outageStartMs === -Infinity || nowMs - beganMs > 2 * RECONNECT_TIMEOUT_MS) {
+        outageStartMs = nowMs
         printError(context, `The cluster does not answer (${cause}); trying again`)
       }
-      if (nowMs - lostMs >= RECONNECT_TIMEOUT_MS) throw connectionLost(error)
+      if (nowMs - outageStartMs >= RECONNECT_TIMEOUT_MS) throw connectionLost(error)
       await clock.sleep(RETRY_DELAY_MS, signal)
     }
   }

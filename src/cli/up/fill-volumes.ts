@@ -15,7 +15,7 @@ import { packOne } from '../copy/pack-path.ts'
 /** Timeout for a node to report a filled volume to the leader, which normally takes under a second. */
 const REPORT_TIMEOUT_MS = 30_000
 const POLL_MS = 200
-const FOLDER = { type: 'directory', mode: 0o755, uid: 0, gid: 0 } as const
+const FOLDER_HEADER = { type: 'directory', mode: 0o755, uid: 0, gid: 0 } as const
 
 export interface VolumeFill {
   readonly folder: DataFolder
@@ -81,7 +81,10 @@ export function dataLines(
 }
 
 /** Drops the plan's notes on volumes that are about to be filled, which the managers describe as empty. */
-export function withoutFilled(changes: readonly StackChange[], fills: readonly VolumeFill[]): readonly StackChange[] {
+export function withoutFilledVolumeNotes(
+  changes: readonly StackChange[],
+  fills: readonly VolumeFill[],
+): readonly StackChange[] {
   const isFilled = (line: string): boolean => fills.some(({ volume }) => line.split(' ').includes(volume.Name))
   return changes.map(change => ({ ...change, Volumes: change.Volumes?.filter(line => !isFilled(line)) }))
 }
@@ -105,23 +108,23 @@ export async function fillVolumes(
     if (folder.content !== 'none') print(context, `Copying ${folder.path} into the volume ${volume.Name} on ${host}`)
     const query = { node, stack }
     const body = archiveOf(folder)
-    let unreadable: unknown
-    body.once('error', error => (unreadable = error))
+    let readError: unknown
+    body.once('error', error => (readError = error))
     await context
       .api()
       .json('PUT', `/shoal/volumes/${encodeURIComponent(volume.Name)}`, { query, body, signal: context.signal })
       .catch((error: unknown) => {
         context.signal.throwIfAborted()
-        const isAccessDenied = (unreadable as NodeJS.ErrnoException | undefined)?.code === 'EACCES'
+        const isAccessDenied = (readError as NodeJS.ErrnoException | undefined)?.code === 'EACCES'
         const remedy = isAccessDenied ? '. A container has written it as another user: run the command as root' : ''
-        throw notFilled(folder, `${messageOf(unreadable ?? error)}${remedy}`)
+        throw notFilled(folder, `${messageOf(readError ?? error)}${remedy}`)
       })
-    const isKnown = async (): Promise<StackPlan | undefined> => {
+    const planOnceReported = async (): Promise<StackPlan | undefined> => {
       const next = await planAgain()
       return next.NewVolumes?.some(({ Name }) => Name === volume.Name) === true ? undefined : next
     }
     const { clock, signal } = context
-    plan = await poll(isKnown, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_TIMEOUT_MS })
+    plan = await poll(planOnceReported, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_TIMEOUT_MS })
     if (plan === undefined) throw notFilled(folder, `node ${host} has not reported the volume to the leader`)
   }
 }
@@ -137,12 +140,12 @@ function archiveOf({ source, content, subpaths }: DataFolder): Readable {
   return packTar(async tar => {
     const mtime = new Date()
     if (content === 'folder') await packOne(tar, source, 'data', true)
-    else await tar.add({ ...FOLDER, name: 'data', mtime })
+    else await tar.add({ ...FOLDER_HEADER, name: 'data', mtime })
     if (content === 'file') await packOne(tar, source, posix.join('data', basename(source)), true)
     // Compose creates a missing source as a folder.
     for (const path of subpaths)
       if (content === 'none' || !existsSync(join(source, path)))
-        await tar.add({ ...FOLDER, name: posix.join('data', path), mtime })
+        await tar.add({ ...FOLDER_HEADER, name: posix.join('data', path), mtime })
   })
 }
 

@@ -50,8 +50,11 @@ export function withHostNames(
     const own = asked.filter(host => host.service === name)
     const fullName = `${stack}_${clusterKey(stack, name)}`
     const deployed = running.find(({ Spec }) => Spec?.Name === fullName)
-    const kept = deployed === undefined ? removed?.Hosts[fullName] : deployed.Spec?.Labels?.[HOST_LABEL]
-    const hosts = own.length > 0 || kept === undefined || hasHostName(service) ? own : kept.split(',').map(readHost)
+    const previousHosts = deployed === undefined ? removed?.Hosts[fullName] : deployed.Spec?.Labels?.[HOST_LABEL]
+    const hosts =
+      own.length > 0 || previousHosts === undefined || hasHostName(service)
+        ? own
+        : previousHosts.split(',').map(readHost)
     if (hosts.length === 0 || hosts.some(({ host }) => host === NO_HOST)) return service
     if (hostLabelOf(service) !== undefined)
       throw badUsage(`--host: ${name} has its host name in the label ${hostLabelOf(service)}; change it there`)
@@ -95,9 +98,9 @@ function serviceFor({ services }: StackModel, named: string | undefined): string
   if (named !== undefined) throw badUsage(`--host: there is no service "${named}", only ${all.join(', ')}`)
   const published = all.filter(name => (services[name]?.ports ?? []).length > 0)
   const built = all.filter(name => services[name]?.build !== undefined)
-  const isFronted = published.length === 1 && built.length > 0 && !built.includes(published[0] ?? '')
+  const publishesOnlyUnbuiltService = published.length === 1 && built.length > 0 && !built.includes(published[0] ?? '')
   // The published service may be a reverse proxy or a database, so a guess could expose the wrong service.
-  const choices = isFronted ? [] : [all, published, published.length === 0 ? built : []]
+  const choices = publishesOnlyUnbuiltService ? [] : [all, published, published.length === 0 ? built : []]
   const [only] = choices.find(names => names.length === 1) ?? []
   if (only !== undefined) return only
   throw badUsage(
@@ -117,15 +120,15 @@ export async function readIngress(context: CliContext): Promise<IngressStatus> {
 export async function prepareIngress(
   context: CliContext,
   model: StackModel,
-  { IsOn: isOn }: IngressStatus,
-  options: { readonly authority: string | undefined; readonly mayAsk: boolean; readonly isDryRun: boolean },
+  { IsOn: isIngressOn }: IngressStatus,
+  options: { readonly authority: string | undefined; readonly mayPromptUser: boolean; readonly isDryRun: boolean },
 ): Promise<void> {
-  const { authority, mayAsk, isDryRun } = options
-  if (authority !== undefined && !isDryRun) return useAuthority(context, authority, isOn)
-  if (isOn || !Object.values(model.services).some(hasHostName)) return
+  const { authority, mayPromptUser, isDryRun } = options
+  if (authority !== undefined && !isDryRun) return useAuthority(context, authority, isIngressOn)
+  if (isIngressOn || !Object.values(model.services).some(hasHostName)) return
   if (isDryRun)
     return printError(context, 'The plan leaves out host names: the HTTP ingress is off, and a dry run leaves it off')
-  if (mayAsk && (await confirmIngress(context))) return useAuthority(context, DEFAULT_AUTHORITY, isOn)
+  if (mayPromptUser && (await confirmIngress(context))) return useAuthority(context, DEFAULT_AUTHORITY, isIngressOn)
   const remedy = `${HTTPS_HINT}\nWithout a certificate authority: shoal swarm update --http-ingress true`
   throw new ShoalError(
     'failed-precondition',
@@ -161,11 +164,12 @@ export async function awaitCertificates(context: CliContext, services: readonly 
   let hasPrinted = false
   const settled = async (): Promise<IngressStatus | undefined> => {
     const ingress = await readIngress(context)
-    const due = ingress.Routes.filter(
+    const pendingRoutes = ingress.Routes.filter(
       ({ Service, State }) => services.includes(Service) && isCertificatePending(State, ingress),
     )
-    if (due.length === 0) return ingress
-    if (!hasPrinted) print(context, `Waiting for the certificate of ${due.map(({ Host }) => Host).join(', ')}`)
+    if (pendingRoutes.length === 0) return ingress
+    if (!hasPrinted)
+      print(context, `Waiting for the certificate of ${pendingRoutes.map(({ Host }) => Host).join(', ')}`)
     hasPrinted = true
     return undefined
   }

@@ -61,11 +61,11 @@ export async function makeRequest(
   const services = (pinned.Services ?? []).map(spec => {
     const key = nameInStack(stack, spec.Name ?? '')
     const service = paths.has(key) ? final.services[key] : undefined
-    const mounting = service && convertService({ stack, model: final, isShoal: true }, key, service)
+    const specWithImageVolumes = service && convertService({ stack, model: final, isShoal: true }, key, service)
     const isForced = failed.has(spec.Name) || options.recreates(key)
     const before = running.find(({ Spec }) => Spec?.Name === spec.Name)
-    const whole = mounting === undefined ? spec : withMountsOf(spec, mounting)
-    return isForced ? withForceUpdate(whole, before) : whole
+    const completeSpec = specWithImageVolumes === undefined ? spec : withMountsOf(spec, specWithImageVolumes)
+    return isForced ? withForceUpdate(completeSpec, before) : completeSpec
   })
   return { ...pinned, Services: services, File: writeStack(final) }
 }
@@ -111,7 +111,7 @@ export async function buildProject(
 ): Promise<ReadonlyMap<string, StoredImage>> {
   const builds = convertBuilds({ stack, model, isShoal: true })
   if (builds.length === 0) return new Map()
-  printWarnings(context, await (await import('./baked-secrets.ts')).bakedSecrets(builds, model))
+  printWarnings(context, await (await import('./baked-secrets.ts')).bakedSecretWarnings(builds, model))
   return (await import('../../features/pushed-images/cli/build-in-cluster.ts')).buildInCluster(
     context,
     stack,
@@ -154,8 +154,8 @@ async function readImageVolumes(
   wanted: readonly ServiceSpec[],
   { running, withRegistryAuth }: { readonly running: readonly Service[]; readonly withRegistryAuth: boolean },
 ): Promise<ReadonlyMap<string, readonly string[]>> {
-  const asked = new Map<string, Promise<readonly string[] | undefined>>()
-  const ask = async (image: string): Promise<readonly string[] | undefined> => {
+  const lookupsByImage = new Map<string, Promise<readonly string[] | undefined>>()
+  const fetchImageVolumes = async (image: string): Promise<readonly string[] | undefined> => {
     const options = { query: { image }, ...(withRegistryAuth && (await registryAuth(context, image))) }
     try {
       return (await context.api().json('GET', '/shoal/image-volumes', options)).Volumes
@@ -171,10 +171,11 @@ async function readImageVolumes(
     const kept = mounts.flatMap(({ Source = '', Target = '' }) =>
       Source.includes(`_${keptVolumeKey(key, Target)}`) ? Target : [],
     )
-    const isKnown = image === deployed && before?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined
-    if (isKnown && targetsOf(before).every(path => kept.includes(path) || targetsOf(spec).includes(path))) return kept
-    if (!asked.has(image)) asked.set(image, ask(image))
-    return (await asked.get(image)) ?? kept
+    const wasImageInspected = image === deployed && before?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined
+    if (wasImageInspected && targetsOf(before).every(path => kept.includes(path) || targetsOf(spec).includes(path)))
+      return kept
+    if (!lookupsByImage.has(image)) lookupsByImage.set(image, fetchImageVolumes(image))
+    return (await lookupsByImage.get(image)) ?? kept
   }
   const keyed = wanted.map(spec => [nameInStack(stack, spec.Name ?? ''), spec] as const)
   const found = keyed
@@ -214,14 +215,14 @@ async function servicesToKeepUnchanged(
   model: StackModel,
   running: readonly Service[],
 ): Promise<ReadonlySet<string>> {
-  const left = new Set<string>()
+  const keptUnchanged = new Set<string>()
   const check = async (service: Service): Promise<void> => {
     const name = nameInFile(stack, service)
     if (service.Spec?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined || !Object.hasOwn(model.services, name)) return
     const mounted = model.services[name]?.volumes?.map(({ target }) => target?.replace(/\/+$/, '')) ?? []
     const paths = (await anonymousVolumes(context, service)).filter(path => !mounted.includes(path))
     if (paths.length === 0) return
-    left.add(name)
+    keptUnchanged.add(name)
     printError(
       context,
       `${name} keeps the meaning that it was deployed with, since a new task would lose its files in ` +
@@ -229,7 +230,7 @@ async function servicesToKeepUnchanged(
     )
   }
   await Promise.all(running.map(check))
-  return left
+  return keptUnchanged
 }
 
 async function readHostNodes(
@@ -251,11 +252,13 @@ async function readHostNodes(
   const nodesOf = ({ ID, Spec }: Service): readonly string[] => {
     const pinned = pinnedHosts(Spec?.TaskTemplate?.Placement?.Constraints)
     if (pinned.length > 0) return pinned
-    const own = tasks
+    const serviceTasks = tasks
       .filter(({ ServiceID, NodeID }) => ServiceID === ID && hostnames.has(NodeID))
       .toSorted((a, b) => (a.CreatedAt ?? '').localeCompare(b.CreatedAt ?? ''))
-    const live = own.filter(({ DesiredState }) => DesiredState === 'running')
-    return [...new Set((live.length > 0 ? live : own.slice(-1)).map(({ NodeID }) => hostnames.get(NodeID) ?? ''))]
+    const live = serviceTasks.filter(({ DesiredState }) => DesiredState === 'running')
+    return [
+      ...new Set((live.length > 0 ? live : serviceTasks.slice(-1)).map(({ NodeID }) => hostnames.get(NodeID) ?? '')),
+    ]
   }
   const running = new Map(services.map(service => [nameInFile(stack, service), nodesOf(service)]))
   const writers = services.filter(({ Spec }) => writtenHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))

@@ -10,7 +10,7 @@ import { awaitDeployment, type StackDeployment } from '../stack/await-deployment
 import { planRequest, sendRequest } from '../stack/deploy-to-shoal.ts'
 import { countChanges } from '../stack/show-changes.ts'
 import { stackPath } from '../stack/stack-services.ts'
-import { watchStack, type Watched } from '../stack/watch-stack.ts'
+import { watchStack, type WatchResult } from '../stack/watch-stack.ts'
 import {
   confirmRisks,
   downgradesOf,
@@ -24,8 +24,8 @@ import {
   type UsedVariables,
 } from './check-plan.ts'
 import { changedContext, reconnecting } from './connection.ts'
-import { dataLines, volumesToFill, fillVolumes, withoutFilled } from './fill-volumes.ts'
-import { showPlan } from './show-plan.ts'
+import { dataLines, volumesToFill, fillVolumes, withoutFilledVolumeNotes } from './fill-volumes.ts'
+import { formatPlan } from './show-plan.ts'
 import {
   planWhenIdle,
   retryOutdatedPlan,
@@ -41,7 +41,7 @@ export interface RollOutOptions {
   readonly rollback: boolean
   readonly prune: boolean
   readonly withRegistryAuth: boolean
-  readonly isAgreed: boolean
+  readonly acceptsRisks: boolean
   /** Downgrades need no confirmation. Set by --pull, which explicitly asks for the file's tags. */
   readonly mayDowngrade: boolean
   readonly isDryRun: boolean
@@ -59,7 +59,7 @@ export interface RollOutOptions {
   readonly ignoresOrphans?: boolean
   readonly skipsBackup?: boolean
 }
-export interface Outcome extends Watched {
+export interface Outcome extends WatchResult {
   readonly hasChanges: boolean
   /** Nothing was deployed, and nothing was left to finish. */
   readonly isIdle: boolean
@@ -85,12 +85,12 @@ export async function rollOut(
   context: CliContext,
   project: Project,
   request: StackRequest,
-  start: StackState,
+  initialState: StackState,
   options: RollOutOptions,
 ): Promise<Outcome> {
   const { stack } = project
   const { plan, state, rollout, backupId } = await reconnecting(context, async () =>
-    retryOutdatedPlan(async () => planAndDeploy(context, project, request, start, options)),
+    retryOutdatedPlan(async () => planAndDeploy(context, project, request, initialState, options)),
   )
   const outcome = {
     hasChanges: plan.HasChanges,
@@ -121,8 +121,8 @@ export async function rollOut(
 async function withWaitTimeout(
   context: CliContext,
   { waitTimeoutMs }: RollOutOptions,
-  wait: (context: CliContext) => Promise<Watched>,
-): Promise<Watched> {
+  wait: (context: CliContext) => Promise<WatchResult>,
+): Promise<WatchResult> {
   if (!waitTimeoutMs) return wait(context)
   const timeout = AbortSignal.timeout(Math.min(waitTimeoutMs, 2 ** 31 - 1))
   return wait(changedContext(context, { signal: AbortSignal.any([context.signal, timeout]) })).catch(
@@ -137,12 +137,12 @@ async function planAndDeploy(
   context: CliContext,
   project: Project,
   request: StackRequest,
-  start: StackState,
+  initialState: StackState,
   options: RollOutOptions,
 ): Promise<DeployResult> {
   const { stack } = project
-  const { plan, state } = await planWhenIdle(context, stack, request, start, options)
-  assertSparesUnselected(plan, options)
+  const { plan, state } = await planWhenIdle(context, stack, request, initialState, options)
+  assertUnselectedNotPruned(plan, options)
   const fills = volumesToFill(project, plan)
   const running = withoutUnselected(state, options)
   const orphans = options.prune ? [] : orphansOf(request, running)
@@ -154,10 +154,15 @@ async function planAndDeploy(
   if (data.length > 0) print(context, data.join('\n'))
   if (!plan.HasChanges) {
     if (!options.isDryRun) await fillVolumes(context, stack, fills, planAgain)
-    const left = options.isDryRun ? undefined : await resumeUnfinished(context, stack, request, state, options)
-    return { plan, state, ...(left !== undefined && { rollout: { ...base, ...left } }) }
+    const resumedRollout = options.isDryRun
+      ? undefined
+      : await resumeUnfinished(context, stack, request, state, options)
+    return { plan, state, ...(resumedRollout !== undefined && { rollout: { ...base, ...resumedRollout } }) }
   }
-  print(context, showPlan(withoutFilled(plan.Changes, fills), { request, running, showsValues: options.showsValues }))
+  print(
+    context,
+    formatPlan(withoutFilledVolumeNotes(plan.Changes, fills), { request, running, showsValues: options.showsValues }),
+  )
   print(context, `Plan: ${countChanges(plan.Changes)}`)
   const backsUp = !options.skipsBackup && (await announceBackup(context, stack, request, async () => plan))
   const origin = state.revisions[0]?.Origin
@@ -172,7 +177,7 @@ async function planAndDeploy(
       ...(await risksOf(context, plan, request, running)),
       ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],
-    options.isAgreed || options.isDryRun,
+    options.acceptsRisks || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }
   const backupId = backsUp ? await backUpStack(context, stack) : undefined
@@ -192,13 +197,13 @@ async function planAndDeploy(
       revision,
       before: state.services,
       isRestart,
-      isTakenOver: revision === plan.Revision && !isRestart,
+      isResumed: revision === plan.Revision && !isRestart,
     },
   }
 }
 
 /** Older managers ignore SkippedServices, and would prune the unselected services. */
-function assertSparesUnselected({ Changes }: StackPlan, { unselected }: RollOutOptions): void {
+function assertUnselectedNotPruned({ Changes }: StackPlan, { unselected }: RollOutOptions): void {
   const lost = Changes.find(
     ({ Kind, Action, Name }) => Kind === 'service' && Action === 'remove' && unselected.includes(Name),
   )
@@ -220,7 +225,11 @@ function watchOptions({ wait, rollback }: RollOutOptions) {
 }
 
 /** Waits for the outcome of a revision. Holds a lease meanwhile, so that other clients wait with their deployments. */
-async function watchRollout(context: CliContext, rollout: StackDeployment, options: RollOutOptions): Promise<Watched> {
+async function watchRollout(
+  context: CliContext,
+  rollout: StackDeployment,
+  options: RollOutOptions,
+): Promise<WatchResult> {
   // A lost report only lets the lease expire, and awaitDeployment() notices an outage itself.
   const report = async (State: RolloutReport['State']): Promise<undefined> => {
     const body: RolloutReport = { Revision: rollout.revision, State }
@@ -232,7 +241,7 @@ async function watchRollout(context: CliContext, rollout: StackDeployment, optio
   const ended = new AbortController()
   const renewal = { clock: context.clock, intervalMs: LEASE_RENEWAL_MS, signal: ended.signal }
   void poll(async () => report('watching'), renewal).catch(() => undefined)
-  let watched: Watched | undefined
+  let watched: WatchResult | undefined
   try {
     return (watched = await withWaitTimeout(context, options, timed =>
       awaitDeployment(timed, rollout, { ...options, ...watchOptions(options) }),
@@ -254,7 +263,7 @@ async function resumeUnfinished(
   request: StackRequest,
   state: StackState,
   options: RollOutOptions,
-): Promise<Pick<StackDeployment, 'revision' | 'before' | 'isTakenOver'> | undefined> {
+): Promise<Pick<StackDeployment, 'revision' | 'before' | 'isResumed'> | undefined> {
   const unfinished = unfinishedRevision(state)
   const { Cause, Message = '', Outcome: outcome, Client } = state.revisions[0] ?? {}
   const isRolledBack =
@@ -269,12 +278,12 @@ async function resumeUnfinished(
       (Rollout ? Rollout.State === 'failed' : !tasks?.RunningTasks && !tasks?.CompletedTasks)
     )
   })
-  const again = { ...options, prune: false, ...(unfinished ? watchOptions(options) : { onFailure: undefined }) }
-  const { Revision: revision } = await sendRequest(context, stack, { ...request, Services }, again)
+  const resendOptions = { ...options, prune: false, ...(unfinished ? watchOptions(options) : { onFailure: undefined }) }
+  const { Revision: revision } = await sendRequest(context, stack, { ...request, Services }, resendOptions)
   if (unfinished === undefined) return undefined
   print(
     context,
     revision === unfinished.Number ? `Finishing revision ${revision}` : `Trying revision ${unfinished.Number} again`,
   )
-  return { revision, before: state.services, isTakenOver: revision === unfinished.Number }
+  return { revision, before: state.services, isResumed: revision === unfinished.Number }
 }

@@ -32,7 +32,7 @@ export function selectServices(
 }
 
 /** The selected services, without those that the flags leave as they are. @throws ShoalError `bad-usage` */
-export function chooseServices(
+export function servicesToDeploy(
   { stack, model }: Pick<Project, 'stack' | 'model'>,
   deployed: readonly Service[],
   flags: SelectionFlags,

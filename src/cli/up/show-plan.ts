@@ -7,7 +7,7 @@ import { HOLD_MS } from '../../api/swarm/http/held-requests.ts'
 import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../api/swarm/stack.ts'
 import { HOST_LABEL } from '../../features/removed-services/model.ts'
 import { isStopped } from '../service/stopped.ts'
-import { fieldLines, showChanges } from '../stack/show-changes.ts'
+import { fieldLines, formatChanges } from '../stack/show-changes.ts'
 
 type Spec = ServiceSpec | undefined | null
 
@@ -71,8 +71,8 @@ export interface PlanOptions {
   readonly showsValues: boolean
 }
 
-export function showPlan(changes: readonly StackChange[], { request, running, showsValues }: PlanOptions): string {
-  return showChanges(
+export function formatPlan(changes: readonly StackChange[], { request, running, showsValues }: PlanOptions): string {
+  return formatChanges(
     changes.map(change => withoutNodes(change, request)),
     ({ Kind, Name, Action, Fields, Restarts = 0 }) => {
       const deployed = running.find(({ Spec }) => Kind === 'service' && Spec?.Name === Name)
@@ -81,7 +81,7 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
       if (Kind !== 'service') return Fields.flatMap(field => valueLines(field, showsValues))
       const before = deployed?.Spec
       const after = request.Services?.find(spec => spec.Name === Name)
-      const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
+      const fields = Fields.map(field => ({ ...field, Path: composeKeyOf(field.Path) }))
       const lines = fields
         .filter(({ Path, After }) => Action !== 'create' || (KEYS_SHOWN_ON_CREATE.includes(Path) && After !== 1))
         .flatMap(field => serviceLines(field, { before, after, showsValues }))
@@ -116,12 +116,14 @@ function downtimeLines(spec: Spec, { Services }: StackRequest): readonly string[
   const isReplaced = spec?.Mode?.Replicated != null && spec.Mode.Replicated.Replicas !== 0
   if (!isReplaced || spec.UpdateConfig?.Order === 'start-first' || !(hasRoutes || hasPorts || written.length > 0))
     return []
-  const clients = hasRoutes ? `; requests to its host names wait for up to ${HOLD_MS / 1000} s` : ''
+  const heldRequestsNote = hasRoutes ? `; requests to its host names wait for up to ${HOLD_MS / 1000} s` : ''
   const shared = written.filter(name => Services?.some(other => other !== spec && writtenBy(other).includes(name)))
-  const mayOnlyRead = (hasRoutes || hasPorts) && shared.length > 0 && shared.length === written.length
+  const suggestsReadOnlyMount = (hasRoutes || hasPorts) && shared.length > 0 && shared.length === written.length
   return [
-    `    is unavailable from the stop of its task until the new one is ready${clients}`,
-    ...(mayOnlyRead ? [`    if it only reads ${shared.join(' and ')}, mount that with :ro to avoid the gap`] : []),
+    `    is unavailable from the stop of its task until the new one is ready${heldRequestsNote}`,
+    ...(suggestsReadOnlyMount
+      ? [`    if it only reads ${shared.join(' and ')}, mount that with :ro to avoid the gap`]
+      : []),
   ]
 }
 
@@ -168,7 +170,7 @@ function valueLines(field: StackFieldChange, isShown: boolean): readonly string[
 }
 
 /** "environment.PORT" for "TaskTemplate.ContainerSpec.Env.PORT". */
-export function keyOf(path: string): string {
+export function composeKeyOf(path: string): string {
   if (path.includes(' ') && !path.includes('"')) return path.toLowerCase()
   const [start = '', key = ''] = COMPOSE_KEYS.find(([each]) => path.startsWith(each)) ?? []
   if (key in VALUE_FORMATTERS) return key

@@ -18,7 +18,7 @@ import { chooseEnvFiles, readComposeSettings, type ComposeSettings } from './com
 /** The service name used when the folder has only a Dockerfile. */
 const DOCKERFILE_SERVICE = 'web'
 const DOCKERFILE = /^(docker|container)file(\.(?!ya?ml$)[^.]+)?$|\.dockerfile$/i
-const UNUSED_ENV_FILE =
+const UNUSED_ENV_FILE_WARNING =
   'The container gets no variables from .env. To pass them, write a compose.yaml with ' +
   `services: {${DOCKERFILE_SERVICE}: {build: ., env_file: .env}}`
 
@@ -34,7 +34,7 @@ export interface Source {
 
 /** @throws ShoalError `nothing-to-deploy` */
 export function findSource(
-  current: string,
+  workingFolder: string,
   environment: Environment,
   given: {
     readonly files: readonly string[]
@@ -43,9 +43,9 @@ export function findSource(
     readonly folder?: string | undefined
   },
 ): Source {
-  const here = resolve(current, given.folder ?? '')
+  const here = resolve(workingFolder, given.folder ?? '')
   if (given.files.length > 0) {
-    const source = sourceOf(current, given.files)
+    const source = sourceOf(workingFolder, given.files)
     if (given.folder === undefined || source.folder === here) return source
     throw badUsage(
       '--project-directory must be the folder of the first file; to use another, pipe the file into "-f -" there',
@@ -56,7 +56,7 @@ export function findSource(
     environment,
     chooseEnvFiles(
       environment,
-      given.envFiles.map(file => relative(here, resolve(current, file))),
+      given.envFiles.map(file => relative(here, resolve(workingFolder, file))),
     ),
     given.sops,
   )
@@ -91,7 +91,7 @@ function sourceOf(here: string, given: readonly string[]): Source {
   const [first = '-'] = files
   const isDockerfile = files.length === 1 && DOCKERFILE.test(basename(first))
   const folder = first === '-' ? here : dirname(first)
-  const warnings = isDockerfile && existsSync(join(folder, '.env')) ? [UNUSED_ENV_FILE] : []
+  const warnings = isDockerfile && existsSync(join(folder, '.env')) ? [UNUSED_ENV_FILE_WARNING] : []
   return { files, isDockerfile, folder, warnings }
 }
 
@@ -155,7 +155,10 @@ async function loadSource(options: LoadOptions): Promise<{ readonly stack: strin
 }
 
 /** Loads a project. As under Compose, a service that is named is deployed whatever its profile. */
-export async function loadNamed(options: LoadOptions, named: readonly string[]): ReturnType<typeof loadSource> {
+export async function loadWithNamedServices(
+  options: LoadOptions,
+  named: readonly string[],
+): ReturnType<typeof loadSource> {
   if (named.length === 0) return loadSource(options)
   const { services } = await loadStack({ ...options, omitsData: true })
   return loadSource(named.every(name => Object.hasOwn(services, name)) ? options : { ...options, profiles: ['*'] })

@@ -56,8 +56,11 @@ export function assertNoConcurrentDeploy(stack: string, start: StackState, now: 
  */
 function deployedBetween(start: StackState, now: StackState): string | undefined {
   const [base] = start.revisions
-  const isKept = now.revisions.some(({ Number, CreatedAt }) => Number === base?.Number && CreatedAt === base.CreatedAt)
-  if (base !== undefined && !isKept) return now.revisions.length === 0 ? 'it was removed' : 'it was deployed anew'
+  const hasBaseRevision = now.revisions.some(
+    ({ Number, CreatedAt }) => Number === base?.Number && CreatedAt === base.CreatedAt,
+  )
+  if (base !== undefined && !hasBaseRevision)
+    return now.revisions.length === 0 ? 'it was removed' : 'it was deployed anew'
   const newer = now.revisions.filter(({ Number }) => Number > (base?.Number ?? 0))
   const deployed = newer.find(each => revisionCause(each) === 'deployment' || revisionCause(each) === 'manual-rollback')
   if (deployed !== undefined) return `revision ${deployed.Number} was deployed at ${deployed.CreatedAt}`
@@ -90,20 +93,22 @@ export async function planWhenIdle(
   start: StackState,
   options: { readonly prune: boolean; readonly withRegistryAuth: boolean; readonly isDryRun?: boolean },
 ): Promise<PlanAndState> {
-  let [hasPrinted, hasWaited] = [false, false]
+  let [hasPrinted, hasAwaitedJobs] = [false, false]
   const attempt = async (): Promise<PlanAndState | undefined> => {
     const plan = await planRequest(context, stack, request, options)
-    const isAsBefore = plan.Revision === start.revisions[0]?.Number && unfinishedRevision(start) === undefined
-    const state = isAsBefore && !plan.HasChanges ? start : await readState(context, stack)
+    const isSameFinishedRevision =
+      plan.Revision === start.revisions[0]?.Number && unfinishedRevision(start) === undefined
+    const state = isSameFinishedRevision && !plan.HasChanges ? start : await readState(context, stack)
     if (plan.HasChanges) assertNoConcurrentDeploy(stack, start, state)
     // The plan is stale if another deployment landed between planning and reading the state.
     const isFresh = (state.revisions[0]?.Number ?? 0) <= plan.Revision
     if (options.isDryRun === true) return { plan, state }
     if (plan.Watched !== true && isFresh) {
       const jobs = jobsAmong(state.services)
-      if (!plan.Changes.some(({ Name, Restarts }) => jobs.has(Name) && Restarts) || hasWaited) return { plan, state }
+      if (!plan.Changes.some(({ Name, Restarts }) => jobs.has(Name) && Restarts) || hasAwaitedJobs)
+        return { plan, state }
       await awaitJobs(context, stack)
-      hasWaited = true
+      hasAwaitedJobs = true
       return undefined
     }
     if (!hasPrinted && isFresh) printError(context, `Waiting for another deployment of ${stack} to end`)

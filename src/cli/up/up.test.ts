@@ -10,7 +10,7 @@ import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
 import type { Revision } from '../stack/read-revisions.ts'
-import { hasOwnCluster, onlyCluster } from './connection.ts'
+import { mayHaveUnknownCluster, onlyCluster } from './connection.ts'
 import { schemeOf, withHostNames } from './ingress.ts'
 import { findSource } from './source.ts'
 import { assertNoConcurrentDeploy } from './stack-state.ts'
@@ -99,9 +99,9 @@ test('a local daemon could be meant only if it may be in another cluster', async
       response.writeHead(status, { Connection: 'close' }).end(JSON.stringify({ Swarm })),
     )
     await once(server.listen(join(folder, 'socket')), 'listening')
-    return await hasOwnCluster(context, `unix://${folder}/socket`)
+    return await mayHaveUnknownCluster(context, `unix://${folder}/socket`)
   }
-  assert.equal(await hasOwnCluster(context, `unix://${folder}/none`), false)
+  assert.equal(await mayHaveUnknownCluster(context, `unix://${folder}/none`), false)
   assert.equal(await couldBeMeant({ LocalNodeState: 'inactive' }), false)
   assert.equal(await couldBeMeant({ LocalNodeState: 'active', Cluster: { ID: 'known' } }), false)
   assert.equal(await couldBeMeant({ LocalNodeState: 'active', Cluster: { ID: 'other' } }), true)

@@ -52,8 +52,8 @@ import {
 import { makeRequest, readDeployedConstraints } from './make-request.ts'
 import { PulledServices } from './pulled-services.ts'
 import { rollOut, type Outcome } from './roll-out.ts'
-import { chooseServices, selectServices, withFlags } from './select-services.ts'
-import { findSource, loadNamed, loadOptionsOf, type Source } from './source.ts'
+import { servicesToDeploy, selectServices, withFlags } from './select-services.ts'
+import { findSource, loadWithNamedServices, loadOptionsOf, type Source } from './source.ts'
 import { readState, type StackState } from './stack-state.ts'
 
 const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })
@@ -169,8 +169,8 @@ export const UP = command({
   ],
   words: [0],
   flags: UP_FLAGS,
-  run: async (given, { flags: written, words: services }) => {
-    const flags = { ...written, detach: written.detach && !written.wait, services }
+  run: async (baseContext, { flags: rawFlags, words: services }) => {
+    const flags = { ...rawFlags, detach: rawFlags.detach && !rawFlags.wait, services }
     if (services.length > 0 && flags.preview !== undefined)
       throw badUsage('--preview deploys the whole file: name no services')
     if (!flags.build) throw badUsage('--build=false is not possible: shoal stack deploy uses existing images')
@@ -178,17 +178,22 @@ export const UP = command({
     if (readPreviewFlags(flags) !== undefined && flags.push)
       throw badUsage("--push: a preview's images stay in the cluster")
     const files = [...flags.file, ...flags['compose-file']]
-    const named = { files, envFiles: flags['env-file'], sops: sopsFilesOf(given), folder: flags['project-directory'] }
-    const source = await named.sops.run(() => findSource(process.cwd(), given.environment, named))
-    using cluster = await openCluster(given)
+    const named = {
+      files,
+      envFiles: flags['env-file'],
+      sops: sopsFilesOf(baseContext),
+      folder: flags['project-directory'],
+    }
+    const source = await named.sops.run(() => findSource(process.cwd(), baseContext.environment, named))
+    using cluster = await openCluster(baseContext)
     // The first request runs alone, so that later connections can reuse its SSH login.
-    await abortable(requireStackApi(cluster.context), given.signal)
+    await abortable(requireStackApi(cluster.context), baseContext.signal)
     try {
-      await abortable(up(cluster, source, flags), given.signal)
+      await abortable(up(cluster, source, flags), baseContext.signal)
     } catch (error) {
-      if (given.signal.aborted)
+      if (baseContext.signal.aborted)
         printError(
-          given,
+          baseContext,
           '\nInterrupted. The cluster goes on with what it has received' +
             `${flags['no-rollback'] ? '' : ', and rolls it back if it fails'}. Run the command again to follow it.`,
         )
@@ -205,7 +210,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const { project, origin, ingress, info } = await readProjectAndCluster(deployment)
   const checkBuilt = await checkout?.check(project)
   const authority = flags['acme-directory']
-  await prepareIngress(context, model, ingress, { authority, mayAsk: !flags.yes && !isPreview, isDryRun })
+  await prepareIngress(context, model, ingress, { authority, mayPromptUser: !flags.yes && !isPreview, isDryRun })
 
   const pulled = deployment.isWorkingCopy ? new PulledServices(cluster) : undefined
   const built = await build(deployment, project, pulled)
@@ -234,13 +239,13 @@ async function loadDeployment(
   checkout?: Checkout,
 ): Promise<Deployment> {
   const { context } = cluster
-  const loading = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
-  const loaded = await loadModel(loading, source, flags)
+  const loadContext = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
+  const loaded = await loadModel(loadContext, source, flags)
   const { stack, model, start, variables, settings } = loaded
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   printWarnings(context, [...source.warnings, ...model.warnings, ...unsupportedWarnings(settings, variables)])
-  const selected = chooseServices({ stack, model }, start.services, flags)
+  const selected = servicesToDeploy({ stack, model }, start.services, flags)
   const isPreview = flags.preview !== undefined
   const isWorkingCopy = !isPreview && checkout === undefined
   return { ...loaded, context, source, flags, checkout, selected, isPreview, isWorkingCopy }
@@ -324,7 +329,7 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
     ignoresOrphans: settings.ignoresOrphans,
     showsValues: flags['show-values'],
     prune: flags.prune || flags['remove-orphans'] || settings.removesOrphans || isPreview,
-    isAgreed: flags.yes || isPreview,
+    acceptsRisks: flags.yes || isPreview,
     mayDowngrade: flags.pull === true,
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
@@ -377,7 +382,7 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
       variables.set(name, variables.get(name) || (value === undefined ? variables.get(name) : value !== ''))
     }
     const onOmitted = (each: Omitted): void => void omitted.push(each)
-    const { stack, model } = await loadNamed({ ...adjust(options), onVariable, onOmitted }, flags.services)
+    const { stack, model } = await loadWithNamedServices({ ...adjust(options), onVariable, onOmitted }, flags.services)
     const { start, removed } = await stateOf(stack)
     return {
       stack,
@@ -399,7 +404,7 @@ async function printOutcome(
   start: ClusterState,
   flags: UpFlags,
 ): Promise<void> {
-  const { context, endpoint, unselected } = cluster
+  const { context, endpoint, implicitContext: unselected } = cluster
   const [services, ingress] =
     outcome.isIdle && flags['acme-directory'] === undefined && start.services.every(isSteady)
       ? [start.services, start.ingress]
@@ -409,9 +414,10 @@ async function printOutcome(
             flags.detach ? readIngress(context) : awaitCertificates(context, outcome.services),
           ]),
         )
-  const isNew = ({ ID, Version }: Service): boolean =>
+  const isNewOrChanged = ({ ID, Version }: Service): boolean =>
     !start.services.some(old => old.ID === ID && old.Version?.Index === Version?.Index)
-  if (!flags.detach) await reconnecting(context, async () => warnOfAnonymousVolumes(context, services.filter(isNew)))
+  if (!flags.detach)
+    await reconnecting(context, async () => warnOfAnonymousVolumes(context, services.filter(isNewOrChanged)))
   const servers = [
     ...ingress.Routes.map(route => route.Service),
     ...services.flatMap(({ Spec }) => (Spec?.EndpointSpec?.Ports?.length ? (Spec.Name ?? '') : [])),
@@ -453,14 +459,14 @@ export function stateText(
   if (outcome.paused.length > 0 || updates.some(state => state.endsWith('paused'))) return { text: 'is paused' }
   if (!hasWaited && updates.some(state => ['updating', 'rollback_started'].includes(state)))
     return { text: 'is being deployed' }
-  const short = services.flatMap(({ Spec, ServiceStatus }) => {
+  const replicaShortfalls = services.flatMap(({ Spec, ServiceStatus }) => {
     const { RunningTasks: running = 0, DesiredTasks: desired = 0 } = ServiceStatus ?? {}
     const isJob = Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null
     const mayExit = ['none', 'on-failure'].includes(Spec?.TaskTemplate?.RestartPolicy?.Condition ?? '')
     const isOneShot = isJob || (mayExit && !servers.includes(Spec?.Name ?? ''))
     return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : []
   })
-  if (short.length + faults.length > 0)
-    return { text: `is deployed, but ${[...short, ...faults].join(', ')}`, isDown: true }
+  if (replicaShortfalls.length + faults.length > 0)
+    return { text: `is deployed, but ${[...replicaShortfalls, ...faults].join(', ')}`, isDown: true }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }

@@ -4,27 +4,27 @@ import type { VolumeModel } from '../model.ts'
 import { faultAt, keyText, nameOf, placeText, withNamespace, type Scope } from './scope.ts'
 
 const KEY = 'x-cluster-spec'
-const UNUSED = 'it needs a mount with "type: cluster", and a volume that is not external'
+const UNUSED_REASON = 'it needs a mount with "type: cluster", and a volume that is not external'
 type AccessMode = NonNullable<ClusterVolumeSpec['AccessMode']>
 
 /** The cluster volumes that a deployment creates. Undefined if there are none, as for Docker's managers. */
 export function convertClusterVolumes(scope: Scope): readonly VolumeCreateOptions[] | undefined {
-  const used = volumesWithClusterSpec(scope).filter(([key, volume]) => isMounted(scope, key, volume))
+  const used = volumesWithClusterSpec(scope).filter(([key, volume]) => shouldCreate(scope, key, volume))
   return used.length === 0 ? undefined : used.map(([key, volume]) => convertVolume(scope, key, volume))
 }
 
 export function clusterVolumeWarnings(scope: Scope): readonly string[] {
   return volumesWithClusterSpec(scope)
-    .filter(([key, volume]) => !isMounted(scope, key, volume))
+    .filter(([key, volume]) => !shouldCreate(scope, key, volume))
     .map(([key]) => ['volumes', key, KEY])
-    .map(path => `${placeText(scope.model, path)}${keyText(path)} has no effect: ${UNUSED}`)
+    .map(path => `${placeText(scope.model, path)}${keyText(path)} has no effect: ${UNUSED_REASON}`)
 }
 
 function volumesWithClusterSpec({ model, isShoal }: Scope): readonly (readonly [string, VolumeModel])[] {
   return isShoal ? Object.entries(model.volumes).filter(([, volume]) => volume[KEY] !== undefined) : []
 }
 
-function isMounted({ model }: Scope, key: string, volume: VolumeModel): boolean {
+function shouldCreate({ model }: Scope, key: string, volume: VolumeModel): boolean {
   const sources = [key, GROUP_PREFIX + (volume[KEY]?.group ?? '')]
   return (
     volume.external !== true &&

@@ -37,26 +37,26 @@ export function convertMode(scope: Scope, name: string, { deploy, scale }: Servi
 export function convertResources(scope: Scope, name: string, service: ServiceModel): ResourceRequirements {
   const resources = service.deploy?.resources
   if (!scope.isShoal) return { Limits: limitsOf(resources?.limits), Reservations: reservationsOf(resources) }
-  const reconcile = <T>(
+  const requireSame = <T>(
     path: readonly string[],
-    inner: T | undefined,
+    deployValue: T | undefined,
     key: string,
-    outer: T | undefined,
+    serviceValue: T | undefined,
   ): T | undefined => {
-    if (inner !== undefined && outer !== undefined && inner !== outer)
+    if (deployValue !== undefined && serviceValue !== undefined && deployValue !== serviceValue)
       throw faultAt(scope, ['services', name, key], `${key} and deploy.resources.${path.join('.')} are not the same`)
-    return inner ?? outer
+    return deployValue ?? serviceValue
   }
   const { limits, reservations } = resources ?? {}
   const all = {
     limits: {
-      cpus: reconcile(['limits', 'cpus'], limits?.cpus, 'cpus', service.cpus),
-      memory: reconcile(['limits', 'memory'], limits?.memory, 'mem_limit', service.mem_limit),
-      pids: reconcile(['limits', 'pids'], limits?.pids, 'pids_limit', service.pids_limit),
+      cpus: requireSame(['limits', 'cpus'], limits?.cpus, 'cpus', service.cpus),
+      memory: requireSame(['limits', 'memory'], limits?.memory, 'mem_limit', service.mem_limit),
+      pids: requireSame(['limits', 'pids'], limits?.pids, 'pids_limit', service.pids_limit),
     },
     reservations: {
       ...reservations,
-      memory: reconcile(['reservations', 'memory'], reservations?.memory, 'mem_reservation', service.mem_reservation),
+      memory: requireSame(['reservations', 'memory'], reservations?.memory, 'mem_reservation', service.mem_reservation),
     },
   }
   const isLimited = limits !== undefined || Object.values(all.limits).some(value => value !== undefined)

@@ -7,7 +7,8 @@ import type { ServiceModel } from '../model-service.ts'
 import { decryptedLabel } from './decrypted-fields.ts'
 import { faultAt, keyText, nameOf, placeText, withNamespace, type Scope } from './scope.ts'
 
-const GIT_CRYPT = 'is encrypted by git-crypt, and is sent as ciphertext; unlock the repository, or encrypt it with sops'
+const GIT_CRYPT_WARNING =
+  'is encrypted by git-crypt, and is sent as ciphertext; unlock the repository, or encrypt it with sops'
 
 const MODE_DEFAULT = 0o444
 type Kind = 'secrets' | 'configs'
@@ -36,7 +37,7 @@ export function convertConfigs(scope: Scope): readonly ConfigSpec[] {
 export function fileWarnings(scope: Scope): readonly string[] {
   return (['secrets', 'configs'] as const).flatMap(kind =>
     nonExternal(scope, kind).flatMap(([key, { data }]) => {
-      const [warning, path] = [data && (isGitCrypt(data) ? GIT_CRYPT : encodingWarning(data)), [kind, key]]
+      const [warning, path] = [data && (isGitCrypt(data) ? GIT_CRYPT_WARNING : encodingWarning(data)), [kind, key]]
       return warning === undefined ? [] : [`${placeText(scope.model, path)}${keyText(path)}: ${warning}`]
     }),
   )

@@ -82,13 +82,13 @@ function deviceRequestsOf({ devices = [], gpus = [], deploy }: ServiceModel): re
 }
 
 /** Without a count or ids, requests all devices. */
-function deviceRequest(device: DeviceRequestModel, more: readonly string[]): DeviceRequest {
+function deviceRequest(device: DeviceRequestModel, extraCapabilities: readonly string[]): DeviceRequest {
   const ids = device.device_ids ?? []
   return {
     Driver: device.driver,
     Count: ids.length > 0 ? undefined : (device.count ?? -1),
     DeviceIDs: ids.length > 0 ? ids : undefined,
-    Capabilities: [[...new Set([...more, ...(device.capabilities ?? [])])]],
+    Capabilities: [[...new Set([...extraCapabilities, ...(device.capabilities ?? [])])]],
     Options: device.options,
   }
 }
@@ -100,8 +100,8 @@ export function aliasesOf({ model, isShoal }: Scope, name: string, service: Serv
   const links = Object.values(model.services).flatMap(({ links: all = [] }) =>
     all.filter(link => link.startsWith(prefix)).map(link => link.split(':')[1] ?? ''),
   )
-  const own = service.container_name === undefined ? [] : [service.container_name]
-  return [...new Set([...own, ...links])].filter(alias => alias !== name)
+  const containerNames = service.container_name === undefined ? [] : [service.container_name]
+  return [...new Set([...containerNames, ...links])].filter(alias => alias !== name)
 }
 
 /** A seccomp profile is read from the client's file. */

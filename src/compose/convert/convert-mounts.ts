@@ -51,9 +51,9 @@ function convertMount(scope: Scope, service: string, at: number, mount: MountMod
     case 'bind': {
       if ((mount.source ?? '') === '') throw fault('source', 'a bind mount needs the path of the host')
       // Windows paths are allowed with Docker's managers, because Docker Desktop shares them with its node.
-      const foreign = scope.isShoal ? windowsPathFault(mount.source ?? '') : undefined
-      const sent = mount.relative === undefined ? '' : ', or let `shoal up` or --build send them'
-      if (foreign !== undefined) throw fault('source', foreign + sent)
+      const windowsFault = scope.isShoal ? windowsPathFault(mount.source ?? '') : undefined
+      const uploadHint = mount.relative === undefined ? '' : ', or let `shoal up` or --build send them'
+      if (windowsFault !== undefined) throw fault('source', windowsFault + uploadHint)
       return { ...common, BindOptions: bindOptions(scope, mount) }
     }
     case 'tmpfs':
@@ -109,16 +109,16 @@ function namedVolume(
   { source = '', volume }: MountModel,
 ): Pick<Mount, 'Source' | 'VolumeOptions'> {
   const definition = definitionOf(scope, service, at, source)
-  const own = { NoCopy: volume?.nocopy, Subpath: volume?.subpath }
+  const mountOptions = { NoCopy: volume?.nocopy, Subpath: volume?.subpath }
   const labels = scope.isShoal ? volume?.labels : undefined
   const isLocal = definition.driver === undefined && definition.driver_opts === undefined
   return {
     Source: nameOf(scope, source, definition),
     VolumeOptions:
       definition.external === true
-        ? { ...own, Labels: labels }
+        ? { ...mountOptions, Labels: labels }
         : {
-            ...own,
+            ...mountOptions,
             Labels: withNamespace(scope, { ...definition.labels, ...labels }),
             DriverConfig: isLocal ? undefined : { Name: definition.driver, Options: definition.driver_opts },
           },

@@ -58,7 +58,7 @@ export function convertAttachments(
   scope: Scope,
   name: string,
   service: ServiceModel,
-  further: readonly string[] = [],
+  extraAliases: readonly string[] = [],
 ): readonly NetworkAttachmentConfig[] {
   const attachments = Object.entries(networksOf(service)).map(([key, attachment]) => {
     const definition = scope.model.networks[key]
@@ -69,8 +69,10 @@ export function convertAttachments(
         `undefined network "${key}"; name it under the top-level "networks"`,
       )
     const target = nameOf(scope, key, definition)
-    const aliases = [...(attachment.aliases ?? []), ...(isPredefinedNetwork(target) ? [] : [name, ...further])]
-    const options = scope.isShoal ? { ...attachment.driver_opts, ...ownOptions(attachment) } : attachment.driver_opts
+    const aliases = [...(attachment.aliases ?? []), ...(isPredefinedNetwork(target) ? [] : [name, ...extraAliases])]
+    const options = scope.isShoal
+      ? { ...attachment.driver_opts, ...extraDriverOptions(attachment) }
+      : attachment.driver_opts
     return {
       priority: scope.isShoal ? (attachment.priority ?? 0) : 0,
       config: {
@@ -86,7 +88,7 @@ export function convertAttachments(
 }
 
 /** Sent as driver options, because services have no fields for them, and all clients preserve options. */
-function ownOptions(attachment: AttachmentModel): Readonly<Record<string, string>> {
+function extraDriverOptions(attachment: AttachmentModel): Readonly<Record<string, string>> {
   const addresses = [attachment.ipv4_address, attachment.ipv6_address].filter(address => address !== undefined)
   return {
     ...(attachment.interface_name === undefined ? {} : { [INTERFACE_NAME]: attachment.interface_name }),

@@ -201,21 +201,21 @@ function dependsOnLabel(dependencies: ServiceModel['depends_on']): Readonly<Reco
  */
 function convertHttp(scope: Scope, name: string, service: ServiceModel): TextMap {
   if (service[HTTP_KEY] === undefined) return {}
-  const own = httpLabels(service[HTTP_KEY])
-  if (own.length === 0) throw faultAt(scope, ['services', name, HTTP_KEY], 'the key host is missing')
-  const labels = Object.fromEntries(own.map(label => [label.name, withSecretName(scope, label)]))
+  const declaredLabels = httpLabels(service[HTTP_KEY])
+  if (declaredLabels.length === 0) throw faultAt(scope, ['services', name, HTTP_KEY], 'the key host is missing')
+  const labels = Object.fromEntries(declaredLabels.map(label => [label.name, withSecretName(scope, label)]))
   const ports = (service.ports ?? [])
     .filter(({ protocol = 'tcp', mode }) => protocol.toLowerCase() === 'tcp' && mode?.toLowerCase() !== 'host')
     .flatMap(({ target }) => target ?? [])
-  const read = orReason(() => readHttpRoutes({ ...service.deploy?.labels, ...labels }, { ports }))
+  const routesOrError = orReason(() => readHttpRoutes({ ...service.deploy?.labels, ...labels }, { ports }))
   // Unsupported labels are left to the managers, who allow those that the service has already.
-  if (typeof read !== 'string') return labels
-  const wrong = own.find(label => read.startsWith(`label ${label.name}: `))
+  if (typeof routesOrError !== 'string') return labels
+  const invalidLabel = declaredLabels.find(label => routesOrError.startsWith(`label ${label.name}: `))
   const reason =
-    wrong === undefined
-      ? read.replace(/^label shoal\.http\.([\w.-]+) is missing/, 'the key $1 is missing')
-      : read.slice(`label ${wrong.name}: `.length)
-  throw faultAt(scope, ['services', name, ...(wrong?.path ?? [HTTP_KEY])], reason)
+    invalidLabel === undefined
+      ? routesOrError.replace(/^label shoal\.http\.([\w.-]+) is missing/, 'the key $1 is missing')
+      : routesOrError.slice(`label ${invalidLabel.name}: `.length)
+  throw faultAt(scope, ['services', name, ...(invalidLabel?.path ?? [HTTP_KEY])], reason)
 }
 
 /** In `auth`, `tls` and `verify`, `secret:NAME` means the file's secret of that name, and else the cluster's. */

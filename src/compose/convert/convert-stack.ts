@@ -25,7 +25,7 @@ export function convertStack(scope: Scope): ConvertedStack {
   const { model, isShoal } = scope
   for (const { rule, paths } of findKeys(model, rule => rule.verdict === 'refused'))
     throw faultAt(scope, paths[0] ?? [], `is not possible here: ${rule.note}`)
-  const lost = findKeys(model, rule => rule.verdict === 'warned' || (rule.verdict === 'shoal' && !isShoal))
+  const ignoredKeys = findKeys(model, rule => rule.verdict === 'warned' || (rule.verdict === 'shoal' && !isShoal))
   const volumes = convertClusterVolumes(scope)
   return {
     request: {
@@ -37,7 +37,7 @@ export function convertStack(scope: Scope): ConvertedStack {
     },
     resolveImage: isShoal ? resolveImage(scope) : {},
     warnings: [
-      ...lost.flatMap(found => warningOf(model, found)),
+      ...ignoredKeys.flatMap(found => warningOf(model, found)),
       ...clusterVolumeWarnings(scope),
       ...mountWarnings(scope),
       ...fileWarnings(scope),

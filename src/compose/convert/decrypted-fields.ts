@@ -35,11 +35,11 @@ export function decryptedLabel(
   name: string,
 ): Readonly<Record<string, string>> {
   const mounted = section === 'services' ? (model.services[name]?.volumes ?? []).map(({ source }) => source) : []
-  const fields = (model.decrypted ?? []).flatMap(([kind, owner, key = '', below = '']) => {
+  const fields = (model.decrypted ?? []).flatMap(([kind, owner, key = '', subkey = '']) => {
     // A service's spec repeats the options of its volumes, such as the password of a share.
     if (kind === 'volumes' && mounted.includes(owner)) return 'Mounts'
     if (section === 'secrets' && key !== 'driver_opts') return []
-    const field = key === 'deploy' ? below : key
+    const field = key === 'deploy' ? subkey : key
     return kind === section && owner === name && !PUBLIC_KEYS.includes(field) ? (FIELDS[field] ?? WHOLE_TASK) : []
   })
   if (section === 'configs' && model.configs[name]?.['x-sops'] === true) fields.push('Data')

@@ -10,10 +10,11 @@ export interface FoundKey {
 }
 
 /** The model's keys whose rule passes `isSelected`. Keys nested in one that was found already are omitted. */
-export function findKeys(model: StackModel, fits: (rule: KeyRule) => boolean): readonly FoundKey[] {
+export function findKeys(model: StackModel, isSelected: (rule: KeyRule) => boolean): readonly FoundKey[] {
   const found: FoundKey[] = []
   for (const [key, rule] of KEY_RULES) {
-    if (!fits(rule) || found.some(other => key.startsWith(`${other.key}.`) || key.startsWith(`${other.key}[`))) continue
+    if (!isSelected(rule) || found.some(other => key.startsWith(`${other.key}.`) || key.startsWith(`${other.key}[`)))
+      continue
     const steps = key.split('.').flatMap(step => (step.endsWith('[]') ? [step.slice(0, -2), '[]'] : [step]))
     const paths = pathsOf(model, steps, [])
     if (paths.length > 0) found.push({ key, rule, paths })

@@ -45,7 +45,7 @@ export function withImage(
   platforms: NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['Placement']>['Platforms'],
 ): ServiceSpec {
   const { TaskTemplate: template } = spec
-  const asked = template?.Placement?.Platforms ?? []
+  const filePlatforms = template?.Placement?.Platforms ?? []
   return {
     ...spec,
     TaskTemplate: {
@@ -53,7 +53,7 @@ export function withImage(
       ContainerSpec: { ...template?.ContainerSpec, Image: image },
       Placement: {
         ...template?.Placement,
-        ...(asked.length > 0 || (platforms ?? []).length === 0 ? {} : { Platforms: platforms }),
+        ...(filePlatforms.length > 0 || (platforms ?? []).length === 0 ? {} : { Platforms: platforms }),
       },
     },
   }

@@ -84,14 +84,15 @@ export function exportMount(scope: ExportScope, mount: Mount): MountModel {
   const { Type: type = 'volume', Source = '', BindOptions: bind, VolumeOptions: volume, TmpfsOptions: tmpfs } = mount
   // A cluster volume has no labels in its mount, so it is written as external.
   const isNamed = type === 'cluster' ? !Source.startsWith(GROUP_PREFIX) : type === 'volume' && Source !== ''
-  const isOwn = isNamed && volume?.Labels?.[STACK_LABEL] === scope.stack
-  const own = omitEmpty<VolumeModel>({
+  const belongsToStack = isNamed && volume?.Labels?.[STACK_LABEL] === scope.stack
+  const volumeSettings = omitEmpty<VolumeModel>({
     driver: volume?.DriverConfig?.Name,
     driver_opts: volume?.DriverConfig?.Options,
     labels: without(volume?.Labels, STACK_LABEL),
   })
   // An external volume has no driver in a file, but a node needs it to create the volume.
-  const definition = isOwn || omitEmpty(volume?.DriverConfig ?? {}) !== undefined ? (own ?? {}) : { external: true }
+  const definition =
+    belongsToStack || omitEmpty(volume?.DriverConfig ?? {}) !== undefined ? (volumeSettings ?? {}) : { external: true }
   const model = omitEmpty<MountModel>({
     type,
     source: isNamed ? scope.volumes.add(Source, definition) : Source,

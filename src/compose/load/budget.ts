@@ -50,7 +50,7 @@ export class Budget {
   }
 
   /** Counts the size of a variable's value against the limits, and returns the value. */
-  variable(value: string | undefined, place?: Place): string | undefined {
+  spendOnVariable(value: string | undefined, place?: Place): string | undefined {
     this.spend({ bytes: value?.length }, 'variables', place)
     return value
   }

@@ -6,7 +6,7 @@ import type { SecretModel, StackModel } from '../model.ts'
 import { Faults } from './faults.ts'
 
 /** @returns the program's output. @throws ShoalError `secret-command-failed`, without that output */
-export type RunCommand = (words: Texts, folder: string) => Promise<Uint8Array>
+export type RunCommand = (argv: Texts, folder: string) => Promise<Uint8Array>
 
 const [CR, LF] = [0x0d, 0x0a]
 
@@ -22,13 +22,13 @@ export async function withCommandSecrets(model: StackModel, folder: string, run?
   const faults = new Faults()
   const secrets: [string, SecretModel][] = []
   for (const [name, secret] of Object.entries(model.secrets)) {
-    const [words, path] = [secret['x-command'], ['secrets', name, 'x-command']]
-    if (words === undefined) secrets.push([name, secret])
-    if (words === undefined || !used.has(name)) continue
+    const [argv, path] = [secret['x-command'], ['secrets', name, 'x-command']]
+    if (argv === undefined) secrets.push([name, secret])
+    if (argv === undefined || !used.has(name)) continue
     const data =
       run === undefined
         ? 'commands are not allowed in this deployment; create the secret first, and say "external: true"'
-        : await dataOf(words, folder, run)
+        : await dataOf(argv, folder, run)
     if (typeof data === 'string') faults.add(model.placeOf(path), path, data)
     else secrets.push([name, { ...secret, data }])
     if (run !== undefined) faults.throwAny()
@@ -38,12 +38,12 @@ export async function withCommandSecrets(model: StackModel, folder: string, run?
 }
 
 /** Returns the command's output without its trailing newline, or an error message. */
-async function dataOf(words: Texts, folder: string, run: RunCommand): Promise<Uint8Array | string> {
+async function dataOf(argv: Texts, folder: string, run: RunCommand): Promise<Uint8Array | string> {
   try {
-    const output = await run(words, folder)
+    const output = await run(argv, folder)
     const data = output.at(-1) === LF ? output.subarray(0, output.at(-2) === CR ? -2 : -1) : output
     if (data.length >= SECRET_BYTES_MAX) return `a secret has less than ${SECRET_BYTES_MAX / 1024} KiB`
-    return data.length === 0 ? `${words[0]} printed nothing` : data
+    return data.length === 0 ? `${argv[0]} printed nothing` : data
   } catch (error) {
     if (error instanceof ShoalError && error.code === 'secret-command-failed') return error.message
     throw error

@@ -34,7 +34,7 @@ export class Decrypted {
   open(bytes: Uint8Array, path: string): SopsDocument | string | undefined {
     if (!isSops(bytes)) return undefined
     const opened = this.#sops?.open(bytes) ?? 'a file that is sent as text cannot be encrypted'
-    return typeof opened === 'string' ? `cannot decrypt ${this.#files.shown(path)}: ${opened}` : opened
+    return typeof opened === 'string' ? `cannot decrypt ${this.#files.displayPath(path)}: ${opened}` : opened
   }
 
   /** Reads a stack file, and decrypts it if needed. Undefined after an error, which is added to `faults`. */
@@ -44,17 +44,17 @@ export class Decrypted {
     if (opened === undefined) return text
     if (typeof opened === 'string') return void faults.addLine(opened)
     if (binaryData(opened) !== undefined)
-      return void faults.addLine(`${this.#files.shown(path)} is encrypted as binary; use --input-type yaml`)
+      return void faults.addLine(`${this.#files.displayPath(path)} is encrypted as binary; use --input-type yaml`)
     for (const [keys, value] of opened.trees.flatMap(tree => leavesOf(tree))) {
       const merged = keys.filter(key => key !== '<<')
-      if (value.wasEncrypted === true) this.#note(merged, valueText(value), valueText(value))
+      if (value.wasEncrypted === true) this.#recordValue(merged, valueText(value), valueText(value))
     }
     return writePlain(opened, 'stack.yaml').toString()
   }
 
   /** The variables or labels of a file with this text. An encrypted one may also be YAML or JSON without nesting. */
   lines(path: string, text: string, faults: Faults, parse: ParseLines): readonly EnvLine[] {
-    const file = this.#files.shown(path)
+    const file = this.#files.displayPath(path)
     const report: ReportLine = (line, message) => faults.add({ file, line, column: 1 }, [], message)
     const opened = this.open(Buffer.from(text), path)
     if (opened === undefined) return parse(text, report)
@@ -68,39 +68,40 @@ export class Decrypted {
    * Records `path` as decrypted if the variable value that is used there is, or contains, a decrypted value.
    * @param text the list item, if the path ends in a list
    */
-  use(path: KeyPath, value: string | null | undefined, text = ''): void {
+  recordUse(path: KeyPath, value: string | null | undefined, text = ''): void {
     if (!value || this.#values.size === 0) return
-    const isWithin = (each: string): boolean => each.length >= MATCH_LENGTH_MIN && value.includes(each)
-    if (this.#values.has(value) || [...this.#values].some(isWithin)) this.#note(path, value, text)
+    const occursInValue = (each: string): boolean => each.length >= MATCH_LENGTH_MIN && value.includes(each)
+    if (this.#values.has(value) || [...this.#values].some(occursInValue)) this.#recordValue(path, value, text)
   }
 
   /** Copies the decrypted keys of service `base` to a service that extends it. */
   inherit(service: string, base: string): void {
     for (const [section, name, ...rest] of this.paths)
-      if (section === 'services' && name === base) this.#keep([section, service, ...rest])
+      if (section === 'services' && name === base) this.#addPath([section, service, ...rest])
   }
 
   /** Redacts decrypted values from an error's key path and message. */
   conceal(path: KeyPath, message: string): readonly [path: KeyPath, message: string] {
     const keys = keysOf(path, '')
-    const isAbout = (held: readonly string[]): boolean => held.every((key, at) => key === keys[at])
+    const isPrefixOfPath = (decryptedPath: readonly string[]): boolean =>
+      decryptedPath.every((key, at) => key === keys[at])
     const masked = maskValues(message, this.#sops?.quotable)
-    const held = this.paths.find(isAbout)
-    if (held === undefined) return [path, masked]
+    const decryptedPath = this.paths.find(isPrefixOfPath)
+    if (decryptedPath === undefined) return [path, masked]
     const unquoted = masked.replace(/"[^]*"/, '"…"').replace(/(, not )(?!the text|a |nothing).*/, '$1…')
     // Truncate the path, because deeper keys, such as network names, may contain the decrypted value.
-    return [held, `${unquoted} (the value is decrypted, and not shown)`]
+    return [decryptedPath, `${unquoted} (the value is decrypted, and not shown)`]
   }
 
-  #note(path: KeyPath, value: string, text: string): void {
+  #recordValue(path: KeyPath, value: string, text: string): void {
     const keys = keysOf(path, text)
-    this.#keep(keys)
+    this.#addPath(keys)
     // An environment value is validated, and so may be quoted in an error, only if it is a template.
     const isChecked = keys[2] !== 'environment' || value.includes('{{')
     if (isChecked && value.length >= MATCH_LENGTH_MIN) this.#sops?.quotable.add(value)
   }
 
-  #keep(keys: readonly string[]): void {
+  #addPath(keys: readonly string[]): void {
     this.#paths.set(JSON.stringify(keys), keys)
   }
 }

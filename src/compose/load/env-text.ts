@@ -33,13 +33,13 @@ export function rawEnvText(text: string, report: ReportLine): readonly EnvLine[]
  */
 export function dotEnvText(
   text: string,
-  lookup: (name: string, above: Lookup) => string | undefined,
+  lookup: (name: string, earlierVariables: Lookup) => string | undefined,
   report: ReportLine,
   warnUnset?: ReportLine,
 ): readonly EnvLine[] {
-  const above = new Map<string, string>()
+  const earlierVariables = new Map<string, string>()
   const result: EnvLine[] = []
-  const rules = { lookup: (name: string) => lookup(name, other => above.get(other)) }
+  const rules = { lookup: (name: string) => lookup(name, other => earlierVariables.get(other)) }
   for (const { name, value, isLiteral, line } of statements(text, report)) {
     // The variable is not named, since it may be the end of a password.
     const missing = (_: string, hasDefault: boolean): void => {
@@ -53,7 +53,7 @@ export function dotEnvText(
       const filled = value === undefined || isLiteral ? value : interpolate(value, { ...rules, missing })
       const plain = filled?.replaceAll(DOLLAR, '$')
       result.push({ name, value: plain, line })
-      if (plain !== undefined) above.set(name, plain)
+      if (plain !== undefined) earlierVariables.set(name, plain)
     } catch (error) {
       if (!(error instanceof VariableFault)) throw error
       report(line, error.message)

@@ -27,10 +27,10 @@ export function withEnvFiles(
     const added: Record<string, string> = {}
     const text = files.text(path, faults)
     if (text === undefined) continue
-    const start = { file: files.shown(path), line: 1, column: 1 }
+    const start = { file: files.displayPath(path), line: 1, column: 1 }
     budget.spend({ values: 1, bytes: text.length }, 'environment files', start)
-    const lookup = (name: string, above: Lookup): string | undefined =>
-      budget.variable(environment[name] ?? above(name) ?? result[name], start)
+    const lookup = (name: string, earlierVariables: Lookup): string | undefined =>
+      budget.spendOnVariable(environment[name] ?? earlierVariables(name) ?? result[name], start)
     const warn = warnUnsetIn(start.file, faults)
     const lines = decrypted.lines(path, text, faults, (plain, report) => dotEnvText(plain, lookup, report, warn))
     for (const { name, value } of lines) {
@@ -49,15 +49,15 @@ export function withEnvFiles(
  */
 export function serviceEnvironment(
   service: ServiceSource,
-  host: Environment,
+  clientEnv: Environment,
   dialect: 'stack' | 'compose',
   sources: EnvSources,
 ): Named<string | null> | undefined {
   if (service.env_file === undefined && service.environment === undefined) return undefined
   const members = new Map<string, string | null>()
   for (const file of service.env_file ?? []) {
-    for (const { name, value } of envFileLines(file, host, members, dialect, sources)) {
-      const found = value ?? sources.budget.variable(host[name])
+    for (const { name, value } of envFileLines(file, clientEnv, members, dialect, sources)) {
+      const found = value ?? sources.budget.spendOnVariable(clientEnv[name])
       if (found !== undefined) members.set(name, found)
       else if (dialect === 'stack') members.set(name, null)
     }
@@ -67,28 +67,28 @@ export function serviceEnvironment(
   return Object.fromEntries(
     [...members].map(([name, value]) => [
       name,
-      needsHostValue(value) ? (sources.budget.variable(host[name]) ?? value) : value,
+      needsHostValue(value) ? (sources.budget.spendOnVariable(clientEnv[name]) ?? value) : value,
     ]),
   )
 }
 
 function envFileLines(
   file: EnvFileSource,
-  host: Environment,
-  above: ReadonlyMap<string, string | null>,
+  clientEnv: Environment,
+  earlierVariables: ReadonlyMap<string, string | null>,
   dialect: 'stack' | 'compose',
   { files, faults, budget, decrypted }: EnvSources,
 ): readonly EnvLine[] {
   const text = files.text(file.path, faults, { isOptional: file.required === false })
   if (text === undefined) return []
-  const start = { file: files.shown(file.path), line: 1, column: 1 }
+  const start = { file: files.displayPath(file.path), line: 1, column: 1 }
   budget.spend(sizeOfEnvText(text), 'environment files', start)
   return decrypted.lines(file.path, text, faults, (plain, report) => {
     if (dialect === 'stack') return warnOfLiteralSyntax(rawEnvText(plain, report), start.file, faults)
     if (file.format === 'raw') return rawEnvText(plain, report)
     return dotEnvText(
       plain,
-      (name, inFile) => budget.variable(inFile(name) ?? above.get(name) ?? host[name], start),
+      (name, inFile) => budget.spendOnVariable(inFile(name) ?? earlierVariables.get(name) ?? clientEnv[name], start),
       report,
       warnUnsetIn(start.file, faults),
     )

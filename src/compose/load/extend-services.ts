@@ -25,8 +25,8 @@ export function extendServices(
   context: ExtendContext,
 ): FileSource {
   if (scope.dialect === 'stack' || read.services === undefined) return read
-  const extension = new Extension(scope, context, new Map())
-  const services = Object.keys(read.services).map(name => [name, extension.extended(name, read, earlier, [])] as const)
+  const resolver = new ExtendsResolver(scope, context, new Map())
+  const services = Object.keys(read.services).map(name => [name, resolver.extended(name, read, earlier, [])] as const)
   const named: Named<ServiceSource> = scope.places.keep(
     Object.fromEntries(services.filter((entry): entry is [string, ServiceSource] => entry[1] !== undefined)),
     scope.places.of(read.services),
@@ -34,13 +34,13 @@ export function extendServices(
   return scope.places.keep({ ...read, services: named }, scope.places.of(read))
 }
 
-class Extension {
+class ExtendsResolver {
   readonly #scope: LoadScope
   readonly #context: ExtendContext
   /** Cache of extended files by path, because many services may extend the same file. */
-  readonly #others: Map<string, OtherFile | undefined>
-  constructor(scope: LoadScope, context: ExtendContext, others: Map<string, OtherFile | undefined>) {
-    this.#others = others
+  readonly #fileCache: Map<string, OtherFile | undefined>
+  constructor(scope: LoadScope, context: ExtendContext, fileCache: Map<string, OtherFile | undefined>) {
+    this.#fileCache = fileCache
     this.#scope = scope
     this.#context = context
   }
@@ -52,27 +52,30 @@ class Extension {
     const { places, faults, files } = this.#scope
     const path = ['services', name, 'extends']
     const place = places.find(read, path)
-    const { extends: base, ...own } = service
-    const mine = places.keep(own, places.of(service))
+    const { extends: base, ...ownKeys } = service
+    const withoutExtends = places.keep(ownKeys, places.of(service))
     const here = `${this.#context.path} ${name}`
     if (trail.includes(here)) {
       faults.add(place, path, 'the service extends itself')
-      return mine
+      return withoutExtends
     }
     if (trail.length >= CHAIN_MAX) throw tooLarge(`more than ${CHAIN_MAX} services extend each other in a chain`, place)
     const target = base.service ?? ''
     const other = base.file === undefined ? undefined : this.#otherFile(base.file, place, path)
-    if (base.file !== undefined && other === undefined) return mine
+    if (base.file !== undefined && other === undefined) return withoutExtends
     const from =
       other === undefined
         ? this.extended(target, read, earlier, [...trail, here])
-        : new Extension(this.#scope, other.context, this.#others).extended(target, other.read, {}, [...trail, here])
+        : new ExtendsResolver(this.#scope, other.context, this.#fileCache).extended(target, other.read, {}, [
+            ...trail,
+            here,
+          ])
     this.#scope.budget.spendOn(from, 'extended services', place)
     this.#scope.decrypted.inherit(name, target)
-    if (from !== undefined) return serviceShape.merge?.(from, mine, places) ?? mine
-    const where = other === undefined ? 'this file' : files.shown(other.context.path)
+    if (from !== undefined) return serviceShape.merge?.(from, withoutExtends, places) ?? withoutExtends
+    const where = other === undefined ? 'this file' : files.displayPath(other.context.path)
     faults.add(place, path, `there is no service "${target}" in ${where}`)
-    return mine
+    return withoutExtends
   }
 
   #otherFile(
@@ -84,11 +87,11 @@ class Extension {
     const { files, faults } = this.#scope
     const at = { path: keyPath, ...(place === undefined ? {} : { place }) }
     if (files.bytes(path, faults, at) === undefined) return undefined
-    if (this.#others.has(path)) return this.#others.get(path)
+    if (this.#fileCache.has(path)) return this.#fileCache.get(path)
     const context = { ...this.#context, folder: dirname(path), path }
     const [tree] = documentsOf(this.#scope, path)
     const other = tree === undefined ? undefined : { read: readFile(this.#scope, tree, context, true), context }
-    this.#others.set(path, other)
+    this.#fileCache.set(path, other)
     return other
   }
 }

@@ -25,7 +25,7 @@ export class Faults {
   }
 
   add(place: Place | undefined, path: KeyPath, message: string): void {
-    if (this.#faults.size < KEPT_MAX) keep(this.#faults, place, ...this.#conceal(path, message))
+    if (this.#faults.size < KEPT_MAX) addOnce(this.#faults, place, ...this.#conceal(path, message))
     else this.#dropped.faults++
   }
   /** An error whose message has its position already. */
@@ -33,7 +33,7 @@ export class Faults {
     this.add(undefined, [], line)
   }
   warn(place: Place | undefined, path: KeyPath, message: string): void {
-    if (this.#warnings.size < KEPT_MAX) keep(this.#warnings, place, ...this.#conceal(path, message))
+    if (this.#warnings.size < KEPT_MAX) addOnce(this.#warnings, place, ...this.#conceal(path, message))
     else this.#dropped.warnings++
   }
   /** Warns of a variable that is not set and has no default. */
@@ -70,7 +70,7 @@ export class Faults {
   }
 }
 
-function keep(lines: Map<string, string>, place: Place | undefined, path: KeyPath, message: string): void {
+function addOnce(lines: Map<string, string>, place: Place | undefined, path: KeyPath, message: string): void {
   const line = lineOf(place, path, message)
   // Keys that the file lacks have the position of their parent, so the last key counts too.
   const key = place === undefined ? line : lineOf(place, path.slice(-1), message)

@@ -11,7 +11,7 @@ export function finishContents<T extends SecretModel | ConfigModel>(
   scope: LoadScope,
   source: FileSource,
   kind: 'secrets' | 'configs',
-  host: Environment,
+  clientEnv: Environment,
 ): Named<T> {
   const objects = (source[kind] ?? {}) as Named<T>
   const { previewFile, omitsData, places } = scope
@@ -20,7 +20,7 @@ export function finishContents<T extends SecretModel | ConfigModel>(
   const finished = Object.entries(objects)
     .filter(isWanted)
     .map(([name, object]) => {
-      const read = contentOf(scope, source, [kind, name], object, host)
+      const read = contentOf(scope, source, [kind, name], object, clientEnv)
       const data = read && decryptedData(scope, source, [kind, name], object, read)
       const content = { data, ...(data !== read && { 'x-sops': true }) }
       if (!('content' in object)) scope.budget.spendOn(data, kind, scope.places.find(objects, [name]))
@@ -37,26 +37,26 @@ function contentOf(
   source: FileSource,
   path: readonly string[],
   object: SecretModel & Pick<ConfigModel, 'content'>,
-  host: Environment,
+  clientEnv: Environment,
 ): Uint8Array | undefined {
-  const [isElsewhere, command] = [object.external === true || object.driver !== undefined, object['x-command']]
+  const [hasExternalSource, command] = [object.external === true || object.driver !== undefined, object['x-command']]
   const place = scope.places.find(source, path)
   const fault = (message: string): undefined => {
     scope.faults.add(place, path, message)
     return undefined
   }
-  if (object['x-sops'] === true && (isElsewhere || command !== undefined))
+  if (object['x-sops'] === true && (hasExternalSource || command !== undefined))
     return fault('x-sops decrypts the data of a file or a variable, not that of the cluster, a driver or a command')
-  if (isElsewhere && command === undefined) return undefined
-  if (isElsewhere) return fault('x-command cannot give the data of a secret that is external or has a driver')
+  if (hasExternalSource && command === undefined) return undefined
+  if (hasExternalSource) return fault('x-command cannot give the data of a secret that is external or has a driver')
   if (command !== undefined) return (command[0] ?? '') === '' ? fault('x-command names no program') : undefined
   if (object.content === undefined && object.environment === undefined && (object.file ?? '') === '')
     return fault('it needs a file, or "external: true" when the cluster has it already')
   if (scope.omitsData) return undefined
   if (object.content !== undefined) return Buffer.from(object.content)
   if (object.environment !== undefined) {
-    const value = host[object.environment]
-    scope.decrypted.use([...path, 'data'], value)
+    const value = clientEnv[object.environment]
+    scope.decrypted.recordUse([...path, 'data'], value)
     return value === undefined ? fault(`the variable ${object.environment} is not set`) : Buffer.from(value)
   }
   return scope.files.bytes(object.file ?? '', scope.faults, {
@@ -70,15 +70,15 @@ function decryptedData(
   { decrypted, decryptsData, faults, places }: LoadScope,
   source: FileSource,
   path: readonly [kind: string, name: string],
-  { file, 'x-sops': wish }: SecretModel,
+  { file, 'x-sops': sopsSetting }: SecretModel,
   data: Uint8Array,
 ): Uint8Array | undefined {
   const place = places.find(source, path)
-  if (wish === undefined && !decryptsData && isSops(data))
+  if (sopsSetting === undefined && !decryptsData && isSops(data))
     faults.warn(place, path, 'is in sops format, and is sent encrypted; "x-sops: true" decrypts it, false says so')
-  if (!(wish ?? decryptsData)) return data
+  if (!(sopsSetting ?? decryptsData)) return data
   const opened = decrypted.open(data, file ?? 'its data')
-  if (opened === undefined && wish === undefined) return data
+  if (opened === undefined && sopsSetting === undefined) return data
   if (opened === undefined) return void faults.add(place, path, 'has "x-sops: true", but is not in sops format')
   if (typeof opened === 'string')
     return void faults.add(place, path, `${opened}. To send it encrypted, say "x-sops: false"`)

@@ -20,7 +20,7 @@ const STARTED: DependencyModel = { condition: 'service_started', required: true 
 export function finishServices(
   scope: LoadScope,
   source: FileSource,
-  host: Environment,
+  clientEnv: Environment,
   profiles: ReadonlySet<string>,
 ): Named<ServiceModel> {
   const services = source.services ?? {}
@@ -46,7 +46,7 @@ export function finishServices(
     if (!isActive(service)) scope.onOmitted?.({ kind: 'service', name })
   if (active.length > SERVICES_MAX)
     throw tooLarge(`the stack has more than ${SERVICES_MAX} services`, scope.places.find(source, ['services']))
-  const finished = active.map(([name, service]) => [name, finishService(scope, name, service, host)] as const)
+  const finished = active.map(([name, service]) => [name, finishService(scope, name, service, clientEnv)] as const)
   const result = scope.places.keep(Object.fromEntries(finished), scope.places.of(services))
   for (const name of Object.keys(result)) checkReferences(scope, source, result, name)
   for (const name of Object.keys(result)) spendOnReferences(scope, source, result, name)
@@ -88,26 +88,26 @@ function checkDependencyCycles(scope: LoadScope, services: Named<ServiceModel>):
     )
 }
 
-function finishService(scope: LoadScope, name: string, service: ServiceSource, host: Environment): ServiceModel {
+function finishService(scope: LoadScope, name: string, service: ServiceSource, clientEnv: Environment): ServiceModel {
   const { env_file: _, profiles: __, extends: ___, label_file, ...rest } = service
   const { places, files, faults, budget, decrypted } = scope
   const notes = places.of(service)
-  const environment = serviceEnvironment(withPreviewEnvFiles(scope, name, service), host, scope.dialect, scope)
+  const environment = serviceEnvironment(withPreviewEnvFiles(scope, name, service), clientEnv, scope.dialect, scope)
   for (const { path, required } of service.env_file ?? [])
     if (required === false && !files.exists(path))
-      scope.onOmitted?.({ kind: 'env-file', name: files.shown(path), service: name })
+      scope.onOmitted?.({ kind: 'env-file', name: files.displayPath(path), service: name })
   const fileLabels = (label_file ?? []).flatMap(path => {
     const text = files.text(path, faults, { path: ['services', name, 'label_file'] }) ?? ''
-    const start = { file: files.shown(path), line: 1, column: 1 }
+    const start = { file: files.displayPath(path), line: 1, column: 1 }
     budget.spend(sizeOfEnvText(text), 'label files', start)
     const lines = decrypted.lines(path, text, faults, (plain, report) =>
-      dotEnvText(plain, (label, above) => budget.variable(above(label), start), report),
+      dotEnvText(plain, (label, earlierLabel) => budget.spendOnVariable(earlierLabel(label), start), report),
     )
     return lines.map(({ name: label, value }) => [label, value ?? ''] as const)
   })
   for (const [key, value] of Object.entries(environment ?? {}))
-    if (value !== service.environment?.[key]) decrypted.use(['services', name, 'environment', key], value)
-  for (const [key, value] of fileLabels) decrypted.use(['services', name, 'labels', key], value)
+    if (value !== service.environment?.[key]) decrypted.recordUse(['services', name, 'environment', key], value)
+  for (const [key, value] of fileLabels) decrypted.recordUse(['services', name, 'labels', key], value)
   const labels = fileLabels.length === 0 ? rest.labels : { ...Object.fromEntries(fileLabels), ...rest.labels }
   const implied = scope.dialect === 'stack' ? {} : impliedDependencies(service)
   const dependencies = Object.keys(implied).length === 0 ? rest.depends_on : { ...implied, ...rest.depends_on }
@@ -127,27 +127,29 @@ function finishService(scope: LoadScope, name: string, service: ServiceSource, h
 /** Reports references to undefined objects. */
 function checkReferences(scope: LoadScope, source: FileSource, services: Named<ServiceModel>, name: string): void {
   const service = services[name] ?? {}
-  const missing = (path: KeyPath, kind: string, target: string): void => {
+  const reportMissing = (path: KeyPath, kind: string, target: string): void => {
     const full = ['services', name, ...path]
     const place = scope.places.find({ services }, full) ?? scope.places.find(source, full)
     scope.faults.add(place, full, `there is no ${kind} "${target}" in the files; it must be listed under "${kind}s"`)
   }
   for (const network of Object.keys(service.networks ?? {}))
     if (network !== 'default' && source.networks?.[network] === undefined)
-      missing(['networks', network], 'network', network)
+      reportMissing(['networks', network], 'network', network)
   for (const [index, { type, source: volume }] of (service.volumes ?? []).entries())
     if (type === 'volume' && volume !== undefined && volume !== '' && source.volumes?.[volume] === undefined)
-      missing(['volumes', index], 'volume', volume)
+      reportMissing(['volumes', index], 'volume', volume)
   for (const kind of ['secrets', 'configs'] as const)
     for (const [index, { source: target }] of (service[kind] ?? []).entries())
       if (target !== undefined && source[kind]?.[target] === undefined)
-        missing([kind, index], kind.slice(0, -1), target)
+        reportMissing([kind, index], kind.slice(0, -1), target)
   if (scope.dialect === 'stack') return
   for (const [other, { required }] of Object.entries(service.depends_on ?? {})) {
     if (services[other] !== undefined || required === false) continue
     const path = ['services', name, 'depends_on', other]
-    const isOff = source.services?.[other] !== undefined
-    const reason = isOff ? `the profiles of "${other}" are not active` : `there is no service "${other}" in the files`
+    const isDisabledByProfile = source.services?.[other] !== undefined
+    const reason = isDisabledByProfile
+      ? `the profiles of "${other}" are not active`
+      : `there is no service "${other}" in the files`
     scope.faults.add(scope.places.find({ services }, path), path, reason)
   }
 }

@@ -9,11 +9,11 @@ import { documentsOf, readFile, type FileContext, type LoadScope } from './read-
 export function loadFiles(scope: LoadScope, paths: readonly string[], context: FileContext): FileSource {
   let merged: FileSource = scope.places.keep({}, new Map())
   for (const path of paths) {
-    const hasEarlier = scope.dialect === 'compose' || paths.length > 1
+    const honorsMergeTags = scope.dialect === 'compose' || paths.length > 1
     for (const [index, tree] of documentsOf(scope, path).entries()) {
       // Each merge copies the earlier documents, so their size counts again.
       if (index > 0) scope.budget.spendOn(merged, 'documents', tree.place)
-      const read = readFile(scope, tree, context, hasEarlier)
+      const read = readFile(scope, tree, context, honorsMergeTags)
       const included = includedIn(scope, read, path, context)
       const extended = extendServices(scope, read, merged, { ...context, path })
       merged = merge(scope, merge(scope, merged, included), extended)
@@ -33,9 +33,13 @@ function includedIn(scope: LoadScope, read: FileSource, path: string, context: F
   for (const [index, include] of (read.include ?? []).entries()) {
     const keyPath = ['include', index]
     const paths = (include.path ?? []).map(other => resolve(context.folder, other))
-    const again = paths.find(other => [...context.trail, resolve(context.folder, path)].includes(other))
-    if (again !== undefined)
-      scope.faults.add(scope.places.find(read, keyPath), keyPath, `${scope.files.shown(again)} includes itself`)
+    const cyclicInclude = paths.find(other => [...context.trail, resolve(context.folder, path)].includes(other))
+    if (cyclicInclude !== undefined)
+      scope.faults.add(
+        scope.places.find(read, keyPath),
+        keyPath,
+        `${scope.files.displayPath(cyclicInclude)} includes itself`,
+      )
     else if (paths[0] !== undefined)
       merged = merge(scope, merged, loadFiles(scope, paths, includedContext(scope, include, paths[0], path, context)))
   }
@@ -51,10 +55,11 @@ function includedContext(
 ): FileContext {
   const folder =
     include.project_directory === undefined ? dirname(first) : resolve(context.folder, include.project_directory)
-  const own = (file: string): string => (scope.previewFile === undefined ? file : previewEnvFile(file))
-  const beside = own(resolve(folder, '.env'))
+  const envFileFor = (file: string): string => (scope.previewFile === undefined ? file : previewEnvFile(file))
+  const defaultEnvFile = envFileFor(resolve(folder, '.env'))
   const envFiles =
-    include.env_file?.map(other => own(resolve(context.folder, other))) ?? (scope.files.exists(beside) ? [beside] : [])
+    include.env_file?.map(other => envFileFor(resolve(context.folder, other))) ??
+    (scope.files.exists(defaultEnvFile) ? [defaultEnvFile] : [])
   return {
     folder,
     environment: withEnvFiles(context.environment, envFiles, scope),

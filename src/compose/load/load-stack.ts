@@ -107,11 +107,14 @@ class Attempt {
   readonly #options: LoadOptions
   readonly #files: TextFiles
   readonly #dialect: 'stack' | 'compose'
-  readonly #missing = new Map<string, { readonly place: Place; readonly path: KeyPath; readonly hasDefault: boolean }>()
+  readonly #unsetVariables = new Map<
+    string,
+    { readonly place: Place; readonly path: KeyPath; readonly hasDefault: boolean }
+  >()
   constructor(options: LoadOptions, files: TextFiles, dialect: 'stack' | 'compose') {
     this.#options = options
     this.#files = files
-    this.#budget = new Budget(files.isSealed ? TEXT_VALUES_MAX : undefined)
+    this.#budget = new Budget(files.isSentAsText ? TEXT_VALUES_MAX : undefined)
     this.#decrypted = new Decrypted(files, options.sops)
     this.#dialect = dialect
   }
@@ -139,7 +142,7 @@ class Attempt {
       models: source.models ?? {},
     }
     if (locked?.isNeededFor(this.#needsDotEnvValue(root.services)) === true) this.faults.addLine(locked.message)
-    this.#warnOfMissing(dotEnvVariables)
+    this.#reportUnsetVariables(dotEnvVariables)
     this.#warnOfTemplate(resolve(folder, '.env'))
     const { places } = scope
     places.keep(root, places.of(source))
@@ -155,7 +158,7 @@ class Attempt {
     const { dialect, environment } = this.#options
     if (dialect === 'compose' || this.faults.count > 0) return name => environment[name ?? ''] === undefined
     const isStack = this.#dialect === 'stack'
-    const unset = [...this.#missing].flatMap(([name, { hasDefault }]) => (isStack && hasDefault ? [] : name))
+    const unset = [...this.#unsetVariables].flatMap(([name, { hasDefault }]) => (isStack && hasDefault ? [] : name))
     const bare = Object.values(isStack ? {} : services).flatMap(service =>
       Object.entries(service.environment ?? {}).flatMap(([name, value]) => (value === null ? name : [])),
     )
@@ -170,8 +173,12 @@ class Attempt {
 
   /** `docker stack deploy` reads no `.env`: here it only fills in variables that would be empty. */
   #environment(dotEnv: string | undefined): Environment {
-    const own = dotEnv === undefined || this.#dialect === 'stack' ? [] : [dotEnv]
-    return withEnvFiles(this.#options.environment, this.#options.envFiles ?? own, this.#sources(this.faults))
+    const defaultEnvFiles = dotEnv === undefined || this.#dialect === 'stack' ? [] : [dotEnv]
+    return withEnvFiles(
+      this.#options.environment,
+      this.#options.envFiles ?? defaultEnvFiles,
+      this.#sources(this.faults),
+    )
   }
 
   #sources(faults: Faults): EnvSources {
@@ -191,12 +198,12 @@ class Attempt {
       onVariable: this.#options.onVariable,
       omitsData: this.#options.omitsData === true,
       decryptsData: this.#options.dialect === 'compose',
-      exceedsVersion3: () => {
+      markComposeOnly: () => {
         this.isBeyondVersion3 = true
       },
-      missing: (place, path, name, hasDefault) => {
-        const before = this.#missing.get(name)
-        if (before === undefined || before.hasDefault) this.#missing.set(name, { place, path, hasDefault })
+      onUnsetVariable: (place, path, name, hasDefault) => {
+        const before = this.#unsetVariables.get(name)
+        if (before === undefined || before.hasDefault) this.#unsetVariables.set(name, { place, path, hasDefault })
       },
     }
   }
@@ -212,16 +219,17 @@ class Attempt {
   }
 
   #warnOfTemplate(dotEnv: string): void {
-    const isNeeded = this.#options.envFiles === undefined && [...this.#missing.values()].some(each => !each.hasDefault)
+    const isNeeded =
+      this.#options.envFiles === undefined && [...this.#unsetVariables.values()].some(each => !each.hasDefault)
     if (isNeeded && !this.#files.exists(dotEnv) && this.#files.templateOf(dotEnv) !== undefined)
-      this.faults.warn(undefined, [], `${this.#files.shown(dotEnv)}: ${this.#files.missing(dotEnv)}`)
+      this.faults.warn(undefined, [], `${this.#files.displayPath(dotEnv)}: ${this.#files.missingFileMessage(dotEnv)}`)
   }
 
-  #warnOfMissing(dotEnvVariables: Environment): void {
-    for (const [name, { place, path, hasDefault }] of this.#missing)
+  #reportUnsetVariables(dotEnvVariables: Environment): void {
+    for (const [name, { place, path, hasDefault }] of this.#unsetVariables)
       if (this.#dialect === 'stack' && Object.hasOwn(dotEnvVariables, name))
         this.faults.warn(place, path, `${name} is not set, and has its default; .env has it: --env-file reads that`)
-      else if (!hasDefault && this.#files.isSealed)
+      else if (!hasDefault && this.#files.isSentAsText)
         this.faults.add(place, path, `the variable ${name} is not set: write its value, or $$ for a dollar sign`)
       else if (!hasDefault) this.faults.warnUnset(place, path, `${name} is not set and counts as empty`, 'stack-file')
   }

@@ -10,17 +10,17 @@ export function previewEnvFile(path: string): string {
 export function withPreviewEnvFiles(scope: LoadScope, name: string, service: ServiceSource): ServiceSource {
   const { previewFile, files, places, faults } = scope
   if (previewFile === undefined || service.env_file === undefined) return service
-  const isNamed = (at: number): boolean => places.find(service, ['env_file', at])?.file === previewFile
-  const hasOwn = service.env_file.some((_, at) => isNamed(at))
+  const isSetInPreviewFile = (at: number): boolean => places.find(service, ['env_file', at])?.file === previewFile
+  const previewSetsEnvFile = service.env_file.some((_, at) => isSetInPreviewFile(at))
   const replaced = service.env_file.flatMap((file, at): readonly EnvFileSource[] => {
-    const path = isNamed(at) ? file.path : previewEnvFile(file.path)
-    if (isNamed(at) || files.exists(path)) return [{ ...file, path }]
-    if (file.required !== false && !hasOwn)
+    const path = isSetInPreviewFile(at) ? file.path : previewEnvFile(file.path)
+    if (isSetInPreviewFile(at) || files.exists(path)) return [{ ...file, path }]
+    if (file.required !== false && !previewSetsEnvFile)
       faults.add(
         places.find(service, ['env_file', at]),
         ['services', name, 'env_file'],
-        `a preview does not read ${files.shown(file.path)}, which has production's values; create ` +
-          `${files.shown(path)}, or set env_file in ${previewFile}, to the same file or to another`,
+        `a preview does not read ${files.displayPath(file.path)}, which has production's values; create ` +
+          `${files.displayPath(path)}, or set env_file in ${previewFile}, to the same file or to another`,
       )
     return []
   })

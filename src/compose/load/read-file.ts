@@ -32,12 +32,12 @@ export interface LoadScope {
   /** Set for a preview; see LoadOptions. */
   readonly previewFile?: string | undefined
   /** Called for content that `docker stack deploy` refuses. */
-  readonly exceedsVersion3: () => void
+  readonly markComposeOnly: () => void
   /** The variables in `.env`. In a version 3 file they are a fallback for variables that would be empty. */
   readonly dotEnvVariables: Environment
   readonly onVariable?: ((name: string, value: string | undefined) => void) | undefined
   readonly onOmitted?: ((omitted: Omitted) => void) | undefined
-  missing(place: Place, path: KeyPath, name: string, hasDefault: boolean): void
+  onUnsetVariable(place: Place, path: KeyPath, name: string, hasDefault: boolean): void
 }
 /** Base folder of relative paths, and variables, of a file. */
 export interface FileContext {
@@ -51,7 +51,7 @@ export interface FileContext {
 export function documentsOf(scope: LoadScope, path: string): readonly Tree[] {
   const text = scope.decrypted.stackText(path, scope.faults)
   if (text === undefined) return []
-  const shown = scope.files.shown(path)
+  const shown = scope.files.displayPath(path)
   const documents = readYaml(
     shown,
     text,
@@ -66,7 +66,7 @@ export function documentsOf(scope: LoadScope, path: string): readonly Tree[] {
   return [first]
 }
 
-export function readFile(scope: LoadScope, tree: Tree, context: FileContext, hasEarlier: boolean): FileSource {
+export function readFile(scope: LoadScope, tree: Tree, context: FileContext, honorsMergeTags: boolean): FileSource {
   const { faults, dialect, places, home, budget } = scope
   /** Unset variables by the position of their value, to explain errors in it. */
   const unset = new Map<string, string>()
@@ -83,16 +83,16 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
     home,
     places,
     budget,
-    hasEarlier,
+    honorsMergeTags,
     fault,
     warn,
-    doubt: dialect === 'stack' ? warn : fault,
-    exceedsVersion3: scope.exceedsVersion3,
+    warnOrFault: dialect === 'stack' ? warn : fault,
+    markComposeOnly: scope.markComposeOnly,
   }
   const valueOf = (value: string | undefined, text: string, place: Place, path: KeyPath): string | undefined => {
-    if (scope.files.isSealed) return undefined
-    scope.decrypted.use(path, value, text)
-    return budget.variable(value, place)
+    if (scope.files.isSentAsText) return undefined
+    scope.decrypted.recordUse(path, value, text)
+    return budget.spendOnVariable(value, place)
   }
   const fill = (text: string, place: Place, path: KeyPath): string =>
     (dialect === 'stack' ? interpolateLikeDocker : interpolate)(text, {
@@ -102,7 +102,7 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
       },
       missing: (name, hasDefault) => {
         if (!hasDefault) unset.set(placeKey(place), name)
-        scope.missing(place, path, name, hasDefault)
+        scope.onUnsetVariable(place, path, name, hasDefault)
       },
       otherwise: name => {
         const value = valueOf(scope.dotEnvVariables[name], text, place, path)
@@ -116,7 +116,7 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
     })
   const filled = scope.keepsVariables ? tree : interpolateTree(tree, [], fill, fault)
   const source = fileShape.read(filled, [], reader) ?? places.keep({}, new Map())
-  if (scope.files.isSealed) refuseExternalReferences(source, places)
+  if (scope.files.isSentAsText) refuseExternalReferences(source, places)
   return source
 }
 

@@ -10,25 +10,25 @@ const ENV_TEMPLATES = ['env.example', 'env.sample', 'example.env', 'sample.env']
 
 /** Reads each file of a load once. Paths are relative to the command's folder; "-" is standard input. */
 export class TextFiles {
-  readonly #read = new Map<string, Uint8Array | Error>()
+  readonly #cache = new Map<string, Uint8Array | Error>()
   readonly #folder: string
   readonly #stdin: Uint8Array
   /** True for a stack file that was sent to a daemon as text: only standard input can be read. */
-  readonly isSealed: boolean
-  constructor(folder: string, stdin: Uint8Array, isSealed = false) {
-    this.isSealed = isSealed
+  readonly isSentAsText: boolean
+  constructor(folder: string, stdin: Uint8Array, isSentAsText = false) {
+    this.isSentAsText = isSentAsText
     this.#folder = folder
     this.#stdin = stdin
   }
 
   /** The path for messages, relative to the user's folder if the file is in it. */
-  shown(path: string): string {
-    if (path === '-') return this.isSealed ? 'stack.yaml' : 'standard input'
+  displayPath(path: string): string {
+    if (path === '-') return this.isSentAsText ? 'stack.yaml' : 'standard input'
     const short = relative(this.#folder, resolve(this.#folder, path))
     return short === '' || short.startsWith('..') ? path : short
   }
   exists(path: string): boolean {
-    return !this.isSealed && statSync(resolve(this.#folder, path), { throwIfNoEntry: false })?.isFile() === true
+    return !this.isSentAsText && statSync(resolve(this.#folder, path), { throwIfNoEntry: false })?.isFile() === true
   }
   /** Reads a file. If that fails, reports the error at `from`, the key that names the file, and returns undefined. */
   bytes(
@@ -36,12 +36,13 @@ export class TextFiles {
     faults: Faults,
     from?: { readonly place?: Place; readonly path: readonly string[] },
   ): Uint8Array | undefined {
-    const read = this.#read.get(path) ?? this.#readNow(path)
-    this.#read.set(path, read)
+    const read = this.#cache.get(path) ?? this.#readNow(path)
+    this.#cache.set(path, read)
     if (!(read instanceof Error)) return read
     const { code } = read as NodeJS.ErrnoException
-    const reason = code === 'ENOENT' ? this.missing(path) : code === 'EISDIR' ? 'it is a folder' : read.message
-    faults.add(from?.place, from?.path ?? [], `cannot read ${this.shown(path)}: ${reason}`)
+    const reason =
+      code === 'ENOENT' ? this.missingFileMessage(path) : code === 'EISDIR' ? 'it is a folder' : read.message
+    faults.add(from?.place, from?.path ?? [], `cannot read ${this.displayPath(path)}: ${reason}`)
     return undefined
   }
   text(
@@ -56,14 +57,15 @@ export class TextFiles {
     })
     const text = bytes === undefined ? undefined : decodeText(bytes)
     if (typeof text !== 'object') return text
-    faults.add({ file: this.shown(path), line: text.line, column: text.column }, [], text.message)
+    faults.add({ file: this.displayPath(path), line: text.line, column: text.column }, [], text.message)
     return undefined
   }
 
   /** The message for a missing file. Suggests copying a template such as `.env.example`, if there is one. */
-  missing(path: string): string {
+  missingFileMessage(path: string): string {
     const template = this.templateOf(path)
-    return `there is no such file${template === undefined ? '' : `; copy ${this.shown(template)}, and fill it in`}`
+    const hint = template === undefined ? '' : `; copy ${this.displayPath(template)}, and fill it in`
+    return `there is no such file${hint}`
   }
   templateOf(path: string): string | undefined {
     const others = basename(path) === '.env' ? ENV_TEMPLATES.map(name => join(dirname(path), name)) : []
@@ -72,7 +74,7 @@ export class TextFiles {
 
   #readNow(path: string): Uint8Array | Error {
     if (path === '-') return this.#stdin
-    if (this.isSealed) return new Error('a file that is sent as text cannot refer to other files')
+    if (this.isSentAsText) return new Error('a file that is sent as text cannot refer to other files')
     try {
       return readBounded(resolve(this.#folder, path))
     } catch (error) {

@@ -1,8 +1,8 @@
 import type { KeyPath, Place } from '../model.ts'
 import type { Tree } from './yaml/tree.ts'
 
-const OPERATED = '[a-z_]\\w*(?::?[-?][^}]*)?'
-const VARIABLE = new RegExp(`\\$(?:(\\$)|(${OPERATED})|\\{(${OPERATED})\\}|)`, 'gi')
+const NAME_AND_OPERATOR = '[a-z_]\\w*(?::?[-?][^}]*)?'
+const VARIABLE = new RegExp(`\\$(?:(\\$)|(${NAME_AND_OPERATOR})|\\{(${NAME_AND_OPERATOR})\\}|)`, 'gi')
 /** The first of these operators that occurs anywhere in an expression applies. */
 const OPERATORS = [':-', '-', ':?', '?'] as const
 
@@ -11,6 +11,7 @@ export type Lookup = (name: string) => string | undefined
 interface VariableRules {
   readonly lookup: Lookup
   /** Called for unset variables. Without a default they are empty. */
+  /** Called for each unset variable. */
   readonly missing?: (name: string, hasDefault: boolean) => void
   /** Values for variables without a value or default; absent: these are empty. */
   readonly otherwise?: Lookup
@@ -64,9 +65,9 @@ function expression(text: string, rules: VariableRules): string {
   const operator = match(OPERATOR, text, name.length)
   if (operator === undefined) throw badVariable(`\${${text}}`)
   const word = text.slice(name.length + operator.length)
-  const isThere = value !== undefined && !(operator.startsWith(':') && value === '')
-  if (operator.endsWith('+')) return isThere ? interpolate(word, rules) : ''
-  if (isThere) return value
+  const isSet = value !== undefined && !(operator.startsWith(':') && value === '')
+  if (operator.endsWith('+')) return isSet ? interpolate(word, rules) : ''
+  if (isSet) return value
   if (operator.endsWith('-')) {
     if (value === undefined) rules.missing?.(name, true)
     return interpolate(word, rules)
@@ -121,7 +122,7 @@ export function interpolateTree(
       if (typeof tree.value !== 'string' || !tree.value.includes('$')) return tree
       try {
         const value = fill(tree.value, tree.place, path)
-        return { ...tree, value, isFilledIn: true }
+        return { ...tree, value, isInterpolated: true }
       } catch (error) {
         if (!(error instanceof VariableFault)) throw error
         report(tree.place, path, error.message)
@@ -148,8 +149,8 @@ export function interpolateLikeDocker(text: string, rules: VariableRules): strin
     const rest = content.slice(at + operator.length)
     if (plain !== undefined || !/^\w+$/.test(name) || rest.includes('${')) rules.odd?.(whole)
     const value = rules.lookup(name)
-    const isThere = value !== undefined && !(operator.startsWith(':') && value === '')
-    if (isThere) return value
+    const isSet = value !== undefined && !(operator.startsWith(':') && value === '')
+    if (isSet) return value
     if (operator.endsWith('?')) throw new VariableFault(`the variable ${name} is required but not set: ${rest}`)
     if (value === undefined) rules.missing?.(name, true)
     return rest

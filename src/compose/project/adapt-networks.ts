@@ -4,7 +4,7 @@ import type { NetworkModel, StackModel } from '../model.ts'
 import { reporterAt, type Reporter } from './reporter.ts'
 
 const BRIDGE_OPTION = 'com.docker.network.bridge.'
-const DEFAULT_ADDRESS = `${BRIDGE_OPTION}host_binding_ipv4`
+const HOST_BINDING_OPTION = `${BRIDGE_OPTION}host_binding_ipv4`
 
 /** Turns bridge networks into overlays, because a bridge connects only the containers of one node. */
 export function withOverlays(model: StackModel, faults: Faults): StackModel {
@@ -21,7 +21,7 @@ function asOverlay(network: NetworkModel, reporter: Reporter): NetworkModel {
   const { driver = 'bridge', driver_opts: given = {}, ...rest } = withoutUnusedPools(network)
   if (network.external === true || driver !== 'bridge') return network
   const options = Object.entries(given).filter(([key]) => !key.startsWith(BRIDGE_OPTION))
-  for (const key of Object.keys(given).filter(each => each.startsWith(BRIDGE_OPTION) && each !== DEFAULT_ADDRESS))
+  for (const key of Object.keys(given).filter(each => each.startsWith(BRIDGE_OPTION) && each !== HOST_BINDING_OPTION))
     reporter.warn(['driver_opts', key], 'has no effect: the network is an overlay, which reaches all nodes')
   return options.length === 0 ? rest : { ...rest, driver_opts: Object.fromEntries(options) }
 }
@@ -37,7 +37,7 @@ function withoutUnusedPools(network: NetworkModel): NetworkModel {
 function withDefaultAddress(service: ServiceModel, { networks }: StackModel): ServiceModel {
   const joined = Object.keys(service.networks ?? {})
   const address = (joined.length === 0 ? ['default'] : joined)
-    .map(name => networks[name]?.driver_opts?.[DEFAULT_ADDRESS])
+    .map(name => networks[name]?.driver_opts?.[HOST_BINDING_OPTION])
     .find(each => each !== undefined)
   if (address === undefined || service.ports === undefined) return service
   return { ...service, ports: service.ports.map(port => ({ ...port, host_ip: port.host_ip || address })) }

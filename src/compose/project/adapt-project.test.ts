@@ -346,7 +346,7 @@ test('a public port of a database gets a warning', async () => {
 
 test('for stack deploy --build only the mounts change', async () => {
   const compose = web('ports: [80], volumes: [/state, "./a:/a:ro"]')
-  const { deploy, volumes, configs } = webOf(await adapt(compose, { a: 'x' }, { keepsMeanings: true }))
+  const { deploy, volumes, configs } = webOf(await adapt(compose, { a: 'x' }, { usesStackSemantics: true }))
   assert.deepEqual([deploy, volumes, configs?.length], [undefined, [{ type: 'volume', target: '/state' }], 1])
 })
 
@@ -367,7 +367,7 @@ test('a mount keeps its place in the file when one before it has become a config
 test('for stack deploy only what says :ro travels; the rest stays a path of the nodes, as in 0.1.0', async () => {
   const files = { 'a.conf': 'a', 'b.conf': 'b', 'data/x': 'x', 'out/x': 'x' }
   const kept = ['./b.conf:/b', './data:/var/lib/db', './missing:/m:ro', './out:/out', './out:/in:ro']
-  const project = await adapt(mounting('./a.conf:/a:ro', ...kept), files, { keepsMeanings: true })
+  const project = await adapt(mounting('./a.conf:/a:ro', ...kept), files, { usesStackSemantics: true })
   const { configs = [], volumes = [], deploy } = webOf(project)
   assert.deepEqual([configs.map(({ target }) => target), deploy?.placement], [['/a'], undefined])
   assert.deepEqual(

@@ -20,7 +20,7 @@ export interface ProjectOptions extends ClusterFacts {
   /** The folder of the first file. */
   readonly folder: string
   /** Adapts only the mounts; everything else behaves as with `stack deploy`. */
-  readonly keepsMeanings?: boolean | undefined
+  readonly usesStackSemantics?: boolean | undefined
   /** Decrypts mounted files. If set, call adaptProject() inside `sops.run()`. */
   readonly sops?: SopsFiles | undefined
   /** Absent: no service is constrained to the node of its host paths. */
@@ -50,7 +50,7 @@ export function adaptProject(loaded: StackModel, options: ProjectOptions): Proje
   const root = rootOf(realpathSync.native(options.folder))
   const shipper = new MountShipper({ ...options, root }, faults)
   const adapted =
-    options.keepsMeanings === true
+    options.usesStackSemantics === true
       ? { model: shipper.ship(loaded, writtenSources(loaded, PURPOSES)), data: [], keepsImageVolumes: [] }
       : applyComposeSemantics(loaded, { ...options, root }, shipper, faults)
   checkConversion(adapted.model, options.stack, faults)
@@ -65,18 +65,18 @@ function applyComposeSemantics(
   faults: Faults,
 ): Pick<Project, 'model' | 'data' | 'keepsImageVolumes'> {
   const { stack, root, hostNodes, localNode } = options
-  const isChanged = (name: string): boolean => options.unchanged?.has(name) !== true
+  const mayChange = (name: string): boolean => options.unchanged?.has(name) !== true
   checkPortability(loaded, root, options, faults)
   const named = withKeptVolumes(withOverlays(loaded, faults), faults)
   const { model: kept, folders: data } =
     localNode === undefined ? withDataVolumes(named, options, faults) : { model: named, folders: [] }
-  const placed = hostNodes === undefined ? kept : withHostNodes(kept, hostNodes, { faults, isChanged })
+  const placed = hostNodes === undefined ? kept : withHostNodes(kept, hostNodes, { faults, mayChange })
   const written = writtenSources(named, DATA_PURPOSES)
   return {
-    model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), isChanged), stack),
+    model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack),
     data,
     keepsImageVolumes: Object.entries(loaded.services).flatMap(([name, service]) =>
-      isChanged(name) && keepsImageVolumes(service) ? clusterKey(stack, name) : [],
+      mayChange(name) && keepsImageVolumes(service) ? clusterKey(stack, name) : [],
     ),
   }
 }
@@ -86,7 +86,11 @@ function applyComposeSemantics(
  * which would expose the user's keys.
  */
 function rootOf(folder: string): string {
-  for (let above = folder; !isWithin(above, homedir()) && dirname(above) !== above; above = dirname(above))
-    if (existsSync(join(above, '.git'))) return above
+  for (
+    let ancestor = folder;
+    !isWithin(ancestor, homedir()) && dirname(ancestor) !== ancestor;
+    ancestor = dirname(ancestor)
+  )
+    if (existsSync(join(ancestor, '.git'))) return ancestor
   return folder
 }

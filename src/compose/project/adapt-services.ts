@@ -20,7 +20,7 @@ export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
       const target = posix.normalize(mount.target ?? '')
       if (mount.type !== 'volume' || (mount.source ?? '') !== '' || isDisposable(target)) return mount
       const reporter = reporterAt(model, faults, ['services', name, 'volumes', at])
-      if (!isSingle(service)) {
+      if (!isSingleReplica(service)) {
         reporter.warn([], `${target} starts empty in each new task; give the volume a name to keep its data`)
         return mount
       }
@@ -47,7 +47,7 @@ export function keptVolumeKey(service: string, target: string): string {
   return nameForPath(`${service}${target.replace(/\/$/, '')}`, VOLUME_NAME_MAX)
 }
 
-export function isSingle({ deploy, scale }: ServiceModel): boolean {
+export function isSingleReplica({ deploy, scale }: ServiceModel): boolean {
   return deploy?.mode?.startsWith('global') !== true && (deploy?.replicas ?? scale ?? 1) <= 1
 }
 
@@ -79,23 +79,23 @@ export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string,
 
 /** Whether the volumes of the service's image can be kept: one task at a time would write them. */
 export function keepsImageVolumes(service: ServiceModel): boolean {
-  return isSingle(service) && service.deploy?.update_config?.order !== 'start-first'
+  return isSingleReplica(service) && service.deploy?.update_config?.order !== 'start-first'
 }
 
 /**
  * Applies Compose's implicit behaviour to the services. Call it when their mounts are final.
  * @param mayChange false for a service whose tasks must not be replaced because of these defaults
  */
-export function withComposeDefaults(model: StackModel, isChanged: (name: string) => boolean): StackModel {
+export function withComposeDefaults(model: StackModel, mayChange: (name: string) => boolean): StackModel {
   const dependencies = Object.values(model.services).flatMap(({ depends_on: others = {} }) => Object.entries(others))
   const isAwaited = (name: string, ...conditions: readonly string[]): boolean =>
     dependencies.some(([other, { condition }]) => other === name && conditions.includes(condition))
   return mapServices(model, (given, name) => {
     const isJob = isAwaited(name, 'service_completed_successfully')
     const reachable = withHostnameAlias(withHttpPort(withLiteralBraces(given)), name)
-    const isCalled = !isJob && isAwaited(name, 'service_started', 'service_healthy')
-    const service = mayOverlap(given, isCalled) && !isJob ? withStartFirst(reachable) : reachable
-    if (!isChanged(name)) return service
+    const hasDependents = !isJob && isAwaited(name, 'service_started', 'service_healthy')
+    const service = mayOverlap(given, hasDependents) && !isJob ? withStartFirst(reachable) : reachable
+    if (!mayChange(name)) return service
     const labels = { ...service.deploy?.labels, [COMPOSE_SERVICE_LABEL]: name }
     const labelled = { ...service, deploy: { ...service.deploy, labels } }
     if (isJobOrScheduled(service)) return labelled
@@ -127,11 +127,11 @@ function asJob(service: ServiceModel): ServiceModel {
 /** Whether the service appears to serve requests, so that it should restart even after a clean exit. */
 function isServer(service: ServiceModel): boolean {
   const { ports = [], healthcheck } = service
-  const isChecked = healthcheck?.disable !== true && (healthcheck?.test?.[0] ?? 'NONE') !== 'NONE'
-  return ports.length > 0 || hasHost(service) || isChecked
+  const hasHealthcheck = healthcheck?.disable !== true && (healthcheck?.test?.[0] ?? 'NONE') !== 'NONE'
+  return ports.length > 0 || hasHttpRoute(service) || hasHealthcheck
 }
 
-function hasHost(service: ServiceModel): boolean {
+function hasHttpRoute(service: ServiceModel): boolean {
   return service[HTTP_KEY] !== undefined || Object.keys(service.deploy?.labels ?? {}).some(isHttpLabel)
 }
 
@@ -164,17 +164,17 @@ function withHttpPort(service: ServiceModel): ServiceModel {
  * Whether a new task should start before the old one stops: it answers requests, and the two would share nothing.
  * Workers and schedulers that nobody calls gain nothing by it, and may rely on being alone.
  */
-function mayOverlap(service: ServiceModel, isCalled: boolean): boolean {
+function mayOverlap(service: ServiceModel, hasDependents: boolean): boolean {
   const { ports = [], expose = [], volumes = [], devices = [], deploy, network_mode: mode = 'default' } = service
   const writes = volumes.some(
     ({ type, source = '', read_only: isReadOnly }) => source !== '' && type !== 'image' && isReadOnly !== true,
   )
-  const holdsHost = mode !== 'default' || devices.length > 0 || ports.some(port => port.mode === 'host')
+  const usesHostResources = mode !== 'default' || devices.length > 0 || ports.some(port => port.mode === 'host')
   const isJob = deploy?.mode?.endsWith('-job') === true || service.restart === 'no'
   // A node may have no room for a second reservation.
   const reserves = deploy?.resources?.reservations !== undefined || service.mem_reservation !== undefined
-  const serves = hasHost(service) || isCalled || ports.length > 0 || expose.length > 0
-  return serves && !writes && !holdsHost && !isJob && !reserves && service.gpus === undefined
+  const serves = hasHttpRoute(service) || hasDependents || ports.length > 0 || expose.length > 0
+  return serves && !writes && !usesHostResources && !isJob && !reserves && service.gpus === undefined
 }
 
 function isHttpLabel(label: string): boolean {

@@ -6,12 +6,12 @@ import { withAlias } from './adapt-networks.ts'
 import { nameForPath } from './names.ts'
 
 const LABEL_LENGTH_MAX = 63
-const LABEL_END = /^[\w-]*[a-zA-Z0-9]$/
+const VALID_LABEL = /^[\w-]*[a-zA-Z0-9]$/
 
 /** The key under which a service or network is deployed. It depends on no other key, so it never changes. */
 export function clusterKey(stack: string, key: string): string {
   const room = LABEL_LENGTH_MAX - stack.length - 1
-  if (LABEL_END.test(key) && key.length <= room) return key
+  if (VALID_LABEL.test(key) && key.length <= room) return key
   return nameForPath(key, room)
 }
 
@@ -20,10 +20,12 @@ export function withClusterNames(model: StackModel, stack: string): StackModel {
   const keyOf = (name: string): string => clusterKey(stack, name)
   const written = new Map(Object.keys(model.services).map(name => [keyOf(name), name]))
   const services = Object.entries(model.services).map(([name, service]) => {
-    const renamed = withReferences(service, other => (Object.hasOwn(model.services, other) ? keyOf(other) : other))
+    const renamed = withRenamedReferences(service, other =>
+      Object.hasOwn(model.services, other) ? keyOf(other) : other,
+    )
     return [keyOf(name), keyOf(name) === name ? renamed : withAlias(renamed, name)] as const
   })
-  const networks = Object.entries(model.networks).map(([key, each]) => [key, withName(each, stack, key)] as const)
+  const networks = Object.entries(model.networks).map(([key, each]) => [key, withValidName(each, stack, key)] as const)
   const writtenPath = (path: KeyPath): KeyPath =>
     path[0] === 'services' && path.length > 1 ? path.with(1, written.get(String(path[1])) ?? '') : path
   return {
@@ -42,7 +44,7 @@ export function writtenName(key: string, { deploy }: ServiceModel): string {
   return deploy?.labels?.[COMPOSE_SERVICE_LABEL] ?? key
 }
 
-function withReferences(service: ServiceModel, keyOf: (name: string) => string): ServiceModel {
+function withRenamedReferences(service: ServiceModel, keyOf: (name: string) => string): ServiceModel {
   const { depends_on: dependencies, links, build } = service
   const contexts = Object.entries(build?.additional_contexts ?? {}).map(
     ([key, value]) => [key, value.replace(/(?<=^service:).*/, keyOf)] as const,
@@ -57,9 +59,9 @@ function withReferences(service: ServiceModel, keyOf: (name: string) => string):
   }
 }
 
-function withName(network: NetworkModel, stack: string, key: string): NetworkModel {
+function withValidName(network: NetworkModel, stack: string, key: string): NetworkModel {
   const { name = `${stack}_${key}`, external } = network
-  if (external === true || (LABEL_END.test(name) && name.length <= LABEL_LENGTH_MAX)) return network
+  if (external === true || (VALID_LABEL.test(name) && name.length <= LABEL_LENGTH_MAX)) return network
   return {
     ...network,
     name: network.name === undefined ? `${stack}_${clusterKey(stack, key)}` : nameForPath(name, LABEL_LENGTH_MAX),

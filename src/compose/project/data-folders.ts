@@ -39,7 +39,7 @@ interface ProjectLayout {
   readonly deployedVolumes?: ReadonlySet<string> | undefined
 }
 
-interface Use {
+interface RelativeMount {
   readonly name: string
   readonly service: ServiceModel
   readonly mount: MountModel
@@ -89,7 +89,7 @@ export function withDataVolumes(
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
 }
 
-function isData({ mount, service, source }: Use, { folder, deployedVolumes }: ProjectLayout): boolean {
+function isData({ mount, service, source }: RelativeMount, { folder, deployedVolumes }: ProjectLayout): boolean {
   if (mount.read_only === true || isWithin(source, folder)) return false
   const build = service.build && { build: { context: folder, ...service.build } }
   // A deployed volume is kept, even if the folder's current content would lead to a different guess.
@@ -100,7 +100,11 @@ function isData({ mount, service, source }: Use, { folder, deployedVolumes }: Pr
   return kind === 'file' ? !isOfPreview(service) : kind !== 'other'
 }
 
-function folderOf({ mount, service, source }: Use, uses: readonly Use[], { folder }: ProjectLayout): DataFolder {
+function folderOf(
+  { mount, service, source }: RelativeMount,
+  uses: readonly RelativeMount[],
+  { folder }: ProjectLayout,
+): DataFolder {
   const path = mount.relative?.path ?? ''
   const kind = kindOf(source)
   const isFilled = kind === 'folder' && !isOfPreview(service) && hasFiles(source)

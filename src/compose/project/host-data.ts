@@ -40,7 +40,7 @@ function hasFixedNodes({ deploy }: ServiceModel): boolean {
 export function withHostNodes(
   model: StackModel,
   nodes: HostNodes,
-  { faults, isChanged }: { readonly faults: Faults; readonly isChanged: (name: string) => boolean },
+  { faults, mayChange }: { readonly faults: Faults; readonly mayChange: (name: string) => boolean },
 ): StackModel {
   const nodesWithFiles = (name: string): readonly string[] => {
     const mounts = model.services[name]?.volumes?.filter(isHostData) ?? []
@@ -74,7 +74,7 @@ export function withHostNodes(
     }
     reporter.warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
     const volumes = service.volumes?.map(mount =>
-      isHostData(mount) && isChanged(name) ? { ...mount, bind: { create_host_path: true, ...mount.bind } } : mount,
+      isHostData(mount) && mayChange(name) ? { ...mount, bind: { create_host_path: true, ...mount.bind } } : mount,
     )
     return withConstraint({ ...service, ...(volumes && { volumes }) }, `node.hostname==${node}`)
   })
@@ -110,8 +110,8 @@ function tiedServices({ services }: StackModel): ReadonlySet<string> {
     volumes.flatMap(({ type, source }) => (type === 'volume' && source ? source : []))
   const tied = new Map(all.filter(([, service]) => isUnplaced(service) && service.volumes?.some(isHostData)))
   // The loop also visits the services that it adds.
-  for (const own of tied.values())
+  for (const tiedService of tied.values())
     for (const [name, other] of all)
-      if (volumesOf(other).some(volume => volumesOf(own).includes(volume))) tied.set(name, other)
+      if (volumesOf(other).some(volume => volumesOf(tiedService).includes(volume))) tied.set(name, other)
   return new Set(tied.keys())
 }

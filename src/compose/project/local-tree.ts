@@ -54,15 +54,15 @@ export function listTree(source: string): LocalTree | string {
   return { entries, skipped }
 }
 
-function entryOf(place: string, name: string): TreeEntry | undefined {
-  const stats = lstatSync(place)
+function entryOf(localPath: string, name: string): TreeEntry | undefined {
+  const stats = lstatSync(localPath)
   const common = { name, size: 0, mtimeMs: Math.max(0, stats.mtimeMs), ...accessOf(stats) }
   if (stats.isDirectory()) return { ...common, type: 'directory' }
   if (stats.isSymbolicLink())
-    return { ...common, mode: 0o777, type: 'symlink', target: readlinkSync(place).replaceAll(path.sep, '/') }
+    return { ...common, mode: 0o777, type: 'symlink', target: readlinkSync(localPath).replaceAll(path.sep, '/') }
   if (!stats.isFile()) return undefined
-  accessSync(place, constants.R_OK)
-  return { ...common, type: 'file', size: stats.size, path: place }
+  accessSync(localPath, constants.R_OK)
+  return { ...common, type: 'file', size: stats.size, path: localPath }
 }
 
 /**
@@ -85,6 +85,6 @@ export function isPrivate(mode: number): boolean {
 
 /** Whether the local path `inner` is `folder` itself or is inside it. */
 export function isWithin(folder: string, inner: string): boolean {
-  const way = path.relative(folder, inner)
-  return !path.isAbsolute(way) && way.split(path.sep)[0] !== '..'
+  const relativePath = path.relative(folder, inner)
+  return !path.isAbsolute(relativePath) && relativePath.split(path.sep)[0] !== '..'
 }

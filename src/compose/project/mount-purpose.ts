@@ -17,21 +17,21 @@ const DATA_NAME = /(^|[-_.])(data|db|database|storage|uploads?|media|logs?|backu
 const DATA_TARGET = /^\/(var\/(lib|log|cache|spool)|data|bitnami)(\/|$)/
 /** Folders below /etc that well-known programs write to. */
 const WRITTEN_TARGET = /^\/etc\/(letsencrypt|pihole|gitlab|gitlab-runner|wireguard|openvpn)(\/|$)/
-const READ_TARGET = new RegExp(
+const CONFIG_TARGET = new RegExp(
   '^/(etc|usr/local/etc|usr/share/(nginx|caddy)|usr/local/apache2/(conf|htdocs)|docker-entrypoint[^/]*)(/|$)|' +
     '/(conf\\.d|provisioning|dashboards|pipeline|initdb\\.d)(/|$)',
 )
 const MANIFEST = /^(package\.json|go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|pyproject\.toml)$/
 const SOURCE_FILE = /\.(py|rb|go|rs|php|java|cs|[jt]sx?|vue)$/
 /** Names of files that are meant to be in the project. Compose would make a folder in place of a missing one. */
-const READ_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
+const CONFIG_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
 const SCRIPTS_TARGET = /^\/docker-entrypoint/
 
 /** @throws the errors of the file system, except for a missing source */
 export function purposeOf(mount: MountModel, service: ServiceModel): Purpose {
   const { source = '', target = '' } = mount
   const stats = statSync(source, { throwIfNoEntry: false })
-  if (stats === undefined) return READ_FILE.test(target) || SCRIPTS_TARGET.test(target) ? 'configuration' : 'data'
+  if (stats === undefined) return CONFIG_FILE.test(target) || SCRIPTS_TARGET.test(target) ? 'configuration' : 'data'
   const purpose = stats.isDirectory() ? purposeOfFolder(source, target, service) : purposeOfFile(source, target, stats)
   return purpose === 'configuration' && mount.relative?.asksToWrite === true ? 'unknown' : purpose
 }
@@ -39,13 +39,13 @@ export function purposeOf(mount: MountModel, service: ServiceModel): Purpose {
 function purposeOfFile(source: string, target: string, stats: Stats): Purpose {
   if (!stats.isFile() || isDataFile(source) || isDataFile(target)) return 'data'
   // An empty file is usually made for a container to fill.
-  return stats.size === 0 && !READ_FILE.test(target) ? 'unknown' : 'configuration'
+  return stats.size === 0 && !CONFIG_FILE.test(target) ? 'unknown' : 'configuration'
 }
 
 function purposeOfFolder(source: string, target: string, service: ServiceModel): Purpose {
   if (SCRIPTS_TARGET.test(target)) return 'configuration'
   const isWritten = WRITTEN_TARGET.test(target) || DATA_NAME.test(posix.basename(target))
-  const isRead = !isWritten && READ_TARGET.test(target)
+  const isRead = !isWritten && CONFIG_TARGET.test(target)
   // git keeps an empty folder only with a hidden file in it.
   const content = readdirSync(source).filter(name => !name.startsWith('.'))
   if (content.length === 0) return isRead ? 'unknown' : 'data'

@@ -19,7 +19,7 @@ export interface MountRules {
   /** This computer is the only node, so mounts that cannot be sent may stay bind mounts. */
   readonly mayBind: boolean
   /** As for `stack deploy`: only `:ro` mounts are sent to the cluster; the others stay paths on the nodes. */
-  readonly keepsMeanings?: boolean | undefined
+  readonly usesStackSemantics?: boolean | undefined
   readonly written: readonly WrittenSource[]
 }
 /** A source that a service keeps data in. */
@@ -39,7 +39,7 @@ export interface Shipment {
 }
 
 const MISSING = 'does not exist'
-const NODE_PATH = 'or give an absolute path that the nodes have'
+const NODE_PATH_HINT = 'or give an absolute path that the nodes have'
 
 /** The sources of the relative mounts that services write to. @param purposes the purposes that count as writing */
 export function writtenSources({ services }: StackModel, purposes: readonly Purpose[]): readonly WrittenSource[] {
@@ -69,7 +69,7 @@ export function decideMount(
   reporter: Reporter,
 ): Shipment | 'keep' | 'bind' | undefined {
   if (use.mount.relative === undefined) return 'keep'
-  if (rules.keepsMeanings === true) return shipIfPossible(use, rules, reporter)
+  if (rules.usesStackSemantics === true) return shipIfPossible(use, rules, reporter)
   const { mount } = use
   const shown = mount.relative?.path ?? ''
   try {
@@ -126,16 +126,17 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
       : 'is a symbolic link to nothing'
   const real = realpathSync.native(source)
   // An empty folder outside the project leaks nothing, so it may be sent, unless it can stay a bind mount.
-  const isHarmless = !rules.mayBind && rules.keepsMeanings !== true && isEmptyFolder(real)
+  const isHarmless = !rules.mayBind && rules.usesStackSemantics !== true && isEmptyFolder(real)
   if (!isWithin(rules.root, real) && !isHarmless)
     return (
       `is outside the project (${real} is not in ${rules.root}), so it is not sent. Copy it into the project, ` +
-      `name a file under "secrets" or "configs", ${NODE_PATH}`
+      `name a file under "secrets" or "configs", ${NODE_PATH_HINT}`
     )
   const tree = listTree(real)
   if (typeof tree === 'string')
-    return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH}`
-  if (tree.entries.length === 0) return `is a socket, a pipe or a device, which cannot be sent: remove it, ${NODE_PATH}`
+    return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH_HINT}`
+  if (tree.entries.length === 0)
+    return `is a socket, a pipe or a device, which cannot be sent: remove it, ${NODE_PATH_HINT}`
   return { path: pathFrom(rules.folder, source).replaceAll(sep, '/'), source: real, tree }
 }
 
@@ -144,22 +145,27 @@ function isEmptyFolder(path: string): boolean {
 }
 
 function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { root }: MountRules): readonly string[] {
-  const lost = tree.entries.filter(({ name, target }) => {
+  const escapingLinks = tree.entries.filter(({ name, target }) => {
     if (target === undefined) return false
     // Other absolute targets are paths in the container.
     if (/^(\/|[a-z]:)/i.test(target)) return isWithin(root, target)
     return posix.join(posix.dirname(name), target).split('/')[0] === '..'
   })
-  const some = ([first, ...others]: readonly string[]): string =>
+  const firstAndCount = ([first, ...others]: readonly string[]): string =>
     others.length === 0 ? `${first}` : `${first} and ${others.length} more`
   return [
     ...(isReadOnly === true
       ? []
       : ['is sent as a read-only copy, so writes to it fail; add :ro to confirm that, or :rw for a volume']),
-    ...(tree.skipped.length === 0 ? [] : [`is sent without its sockets, pipes and devices: ${some(tree.skipped)}`]),
-    ...(lost.length === 0
+    ...(tree.skipped.length === 0
       ? []
-      : [`has symbolic links that lead out of it, whose targets are not sent: ${some(lost.map(({ name }) => name))}`]),
+      : [`is sent without its sockets, pipes and devices: ${firstAndCount(tree.skipped)}`]),
+    ...(escapingLinks.length === 0
+      ? []
+      : [
+          `has symbolic links that lead out of it, whose targets are not sent: ` +
+            `${firstAndCount(escapingLinks.map(({ name }) => name))}`,
+        ]),
   ]
 }
 
@@ -175,21 +181,21 @@ interface MountUse {
 /** Advice for the error message: what the user should put in place of a writable relative mount. */
 function remedyFor(purpose: Purpose, { mount, service, file, folder }: MountUse): string {
   const readOnly = `"${mount.relative?.path}:${mount.target}:ro"`
-  const without = (main: string): string => `\`shoal up -f ${main}\``
+  const upCommand = (main: string): string => `\`shoal up -f ${main}\``
   if (OVERRIDE_FILE.test(file)) {
-    const main = without(withProduction(file, folder))
+    const main = upCommand(withProduction(file, folder))
     if (purpose === 'source') return `It looks like source code for development: ${main} leaves this file out`
     const otherwise = remedyFor(purpose, { mount, service, file: '', folder })
     return `If this file is for development, ${main} leaves it out. ${otherwise}`
   }
-  if (purpose === 'data') return `It looks like data, so use ${namedVolume(mount)}`
+  if (purpose === 'data') return `It looks like data, so use ${namedVolumeAdvice(mount)}`
   if (purpose !== 'source')
-    return `If the service only reads it, write ${readOnly}; otherwise use ${namedVolume(mount)}`
+    return `If the service only reads it, write ${readOnly}; otherwise use ${namedVolumeAdvice(mount)}`
   if (!isBuiltFrom(mount.source ?? '', service))
     return `It looks like source code: write ${readOnly}, or COPY it in the service's Dockerfile and remove the line`
   return (
     'It looks like source code for development: let the Dockerfile COPY it, and remove the line or move it to ' +
-    `${file.replace(/(\.ya?ml)?$/, '.override$1')}, which ${without(file)} leaves out. ` +
+    `${file.replace(/(\.ya?ml)?$/, '.override$1')}, which ${upCommand(file)} leaves out. ` +
     `To send it as it is, write ${readOnly}`
   )
 }
@@ -202,7 +208,7 @@ function withProduction(override: string, folder: string): string {
 }
 
 /** Suggests a volume named after the source, so that services that share a folder get the same volume. */
-function namedVolume({ source = '', target = '', relative }: MountModel): string {
+function namedVolumeAdvice({ source = '', target = '', relative }: MountModel): string {
   const stats = statSync(source, { throwIfNoEntry: false })
   const name = slug(relative?.path ?? '') || 'data'
   const entry = `and "${name}:" under the top-level "volumes"`

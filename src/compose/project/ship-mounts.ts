@@ -75,7 +75,7 @@ export class MountShipper {
     const mayBind = this.#options.localNode !== undefined
     const rules = { ...this.#options, mayBind, written }
     const services = Object.entries(model.services).map(
-      entry => [entry[0], this.#service(model, entry, rules)] as const,
+      entry => [entry[0], this.#shipServiceMounts(model, entry, rules)] as const,
     )
     return {
       ...model,
@@ -92,7 +92,11 @@ export class MountShipper {
     return isMount ? path.with(3, this.#origins.get(String(name))?.[at] ?? at) : path
   }
 
-  #service(model: StackModel, [name, service]: readonly [string, ServiceModel], rules: MountRules): ServiceModel {
+  #shipServiceMounts(
+    model: StackModel,
+    [name, service]: readonly [string, ServiceModel],
+    rules: MountRules,
+  ): ServiceModel {
     if (service.volumes?.some(({ relative }) => relative !== undefined) !== true) return service
     const build = service.build && { build: { context: rules.folder, ...service.build } }
     const volumes = new Map<number, MountModel>()
@@ -114,10 +118,10 @@ export class MountShipper {
         result = withConstraint(result, `node.id==${this.#options.localNode}`)
       } else if (decided !== undefined) {
         const isFromProduction = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(use.file)
-        const inline = this.#inline(decided, mount, reporter, isFromProduction)
+        const inline = this.#asConfigOrSecret(decided, mount, reporter, isFromProduction)
         if (inline === undefined) {
           warnOfEncrypted(decided, reporter)
-          volumes.set(at, this.#image(decided, mount, service))
+          volumes.set(at, this.#asImageMount(decided, mount, service))
         } else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
       }
     }
@@ -129,7 +133,7 @@ export class MountShipper {
    * Sends a single file as a config, or as a secret if it looks confidential. Undefined if it must become an image: a
    * folder, an empty file or a large one.
    */
-  #inline(
+  #asConfigOrSecret(
     { path, tree }: Shipment,
     { target = '' }: MountModel,
     reporter: Reporter,
@@ -171,7 +175,7 @@ export class MountShipper {
     return undefined
   }
 
-  #image({ path, source, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {
+  #asImageMount({ path, source, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {
     const { entries, added } = withMountPoints(tree.entries, target, service)
     const plain = nameForPath([path, ...added].join(' '), IMAGE_NAME_MAX)
     const name = withPreviewMark(plain, previewIdOf(service.deploy?.labels))

@@ -14,20 +14,20 @@ interface WrappedKey {
 /** Shamir's secret sharing over GF(256) allows at most 255 shares, one per key group. */
 const GROUPS_MAX = 255
 const RECIPIENTS_SHOWN = 4
-const OTHER_WAYS = 'add one with "sops updatekeys", or let sops decrypt it, as by "x-command: sops decrypt FILE"'
+const REMEDY = 'add one with "sops updatekeys", or let sops decrypt it, as by "x-command: sops decrypt FILE"'
 
 /** The key of a file's values. With key groups it is made from the shares of enough of them. @throws SopsFault */
 export async function dataKey(metadata: Metadata, identities: () => Promise<Identities>): Promise<Uint8Array> {
   const wrapped = wrappedKeys(metadata)
   const usable = wrapped.filter(({ type, recipient }) => type === 'age' && /^age1(pq1)?[^1]+$/.test(recipient))
-  if (usable.length === 0) throw new SopsFault(unsupported(wrapped))
+  if (usable.length === 0) throw new SopsFault(unsupportedKeysMessage(wrapped))
   const groups = [...new Set(wrapped.map(({ group }) => group))]
   if (groups.length > GROUPS_MAX) throw new SopsFault(`it has more than ${GROUPS_MAX} key groups`)
   const found = await identities()
   const own = await byRecipient(found.keys)
   const opened = groups.flatMap(name => usable.find(each => each.group === name && own.has(each.recipient)) ?? [])
   const needed = groups.length === 1 ? 1 : Number(metadata.get('shamir_threshold')) || groups.length
-  if (opened.length === 0) throw new SopsFault(noIdentity(usable, [...own.keys()], found))
+  if (opened.length === 0) throw new SopsFault(noIdentityMessage(usable, [...own.keys()], found))
   if (opened.length < needed)
     throw new SopsFault(`it needs keys of ${needed} key groups, and your age keys belong to ${opened.length}`)
   const shares = await Promise.all(opened.map(async key => unwrap(key, own.get(key.recipient) ?? '')))
@@ -62,15 +62,19 @@ async function unwrap({ recipient, text }: WrappedKey, identity: string): Promis
   }
 }
 
-function unsupported(wrapped: readonly WrappedKey[]): string {
+function unsupportedKeysMessage(wrapped: readonly WrappedKey[]): string {
   const kindOf = ({ type, recipient }: WrappedKey): string =>
     type !== 'age' ? type : recipient.startsWith('ssh-') ? 'an SSH key' : 'a plugin of age'
   if (wrapped.length === 0) return 'its section "sops" has no key'
   const kinds = [...new Set(wrapped.map(kindOf))].join(', ')
-  return `it is encrypted for ${kinds}, and only age keys are supported; ${OTHER_WAYS}`
+  return `it is encrypted for ${kinds}, and only age keys are supported; ${REMEDY}`
 }
 
-function noIdentity(usable: readonly WrappedKey[], own: readonly string[], { places, notes }: Identities): string {
+function noIdentityMessage(
+  usable: readonly WrappedKey[],
+  own: readonly string[],
+  { places, notes }: Identities,
+): string {
   const where = places.join(', ')
   const state =
     own.length === 0
@@ -89,14 +93,14 @@ function shown(recipients: readonly string[]): string {
 function combine(shares: readonly Uint8Array[]): Uint8Array {
   const xs = shares.map(share => share.at(-1) ?? 0)
   const weights = xs.map((own, at) =>
-    xs.reduce((weight, x, other) => (other === at ? weight : times(weight, times(x, inverse(x ^ own)))), 1),
+    xs.reduce((weight, x, other) => (other === at ? weight : gfMultiply(weight, gfMultiply(x, inverse(x ^ own)))), 1),
   )
   return (shares[0] ?? new Uint8Array())
     .subarray(0, -1)
-    .map((_, index) => shares.reduce((sum, share, at) => sum ^ times(share[index] ?? 0, weights[at] ?? 0), 0))
+    .map((_, index) => shares.reduce((sum, share, at) => sum ^ gfMultiply(share[index] ?? 0, weights[at] ?? 0), 0))
 }
 
-function times(a: number, b: number): number {
+function gfMultiply(a: number, b: number): number {
   let product = 0
   for (let bit = 7; bit >= 0; bit--) product = (product << 1) ^ (-(product >> 7) & 0x11b) ^ (-((b >> bit) & 1) & a)
   return product
@@ -105,7 +109,7 @@ function times(a: number, b: number): number {
 /** The multiplicative inverse in GF(256), computed as a^254. */
 function inverse(a: number): number {
   let result = 1
-  for (let [bit, square] = [1, times(a, a)]; bit < 8; bit++, square = times(square, square))
-    result = times(result, square)
+  for (let [bit, square] = [1, gfMultiply(a, a)]; bit < 8; bit++, square = gfMultiply(square, square))
+    result = gfMultiply(result, square)
   return result
 }

@@ -37,17 +37,17 @@ export async function findIdentities(
   platform = process.platform,
 ): Promise<Identities> {
   const { SOPS_AGE_KEY: key = '', SOPS_AGE_KEY_FILE: file, SOPS_AGE_KEY_CMD: command } = environment
-  const own = defaultFile(environment, platform)
+  const defaultPath = defaultFile(environment, platform)
   const found = [
     identitiesIn(key, 'SOPS_AGE_KEY'),
     file ? await read('SOPS_AGE_KEY_FILE', () => readFileSync(file)) : identitiesIn('', 'SOPS_AGE_KEY_FILE'),
     ...(command && run !== undefined ? [await read('SOPS_AGE_KEY_CMD', async () => run(wordsOf(command)))] : []),
-    ...(own === undefined ? [] : [await read(own, () => readFileSync(own), true)]),
+    ...(defaultPath === undefined ? [] : [await read(defaultPath, () => readFileSync(defaultPath), true)]),
   ]
-  const holding = found.filter(({ keys }) => keys.length > 0)
+  const sourcesWithKeys = found.filter(({ keys }) => keys.length > 0)
   return {
-    keys: holding.flatMap(({ keys }) => keys),
-    places: (holding.length > 0 ? holding : found).flatMap(({ places }) => places),
+    keys: sourcesWithKeys.flatMap(({ keys }) => keys),
+    places: (sourcesWithKeys.length > 0 ? sourcesWithKeys : found).flatMap(({ places }) => places),
     notes: found.flatMap(({ notes }) => notes),
   }
 }
@@ -72,7 +72,7 @@ function wordsOf(command: string): readonly string[] {
 }
 
 function defaultFile({ XDG_CONFIG_HOME, HOME, APPDATA }: Environment, platform: string): string | undefined {
-  const below = platform === 'darwin' ? 'Library/Application Support' : '.config'
-  const folder = platform === 'win32' ? APPDATA : XDG_CONFIG_HOME || (HOME && join(HOME, below))
+  const configFolder = platform === 'darwin' ? 'Library/Application Support' : '.config'
+  const folder = platform === 'win32' ? APPDATA : XDG_CONFIG_HOME || (HOME && join(HOME, configFolder))
   return folder ? join(folder, 'sops', 'age', 'keys.txt') : undefined
 }

@@ -7,8 +7,8 @@ const YAML_FLOATS: Readonly<Record<string, string>> = { NaN: '.nan', '+Inf': '.i
 /** The data of a binary file, which sops keeps under one key. */
 export function binaryData({ format, trees: [tree, ...others] }: SopsDocument): Buffer | undefined {
   const [[key, value] = [], ...rest] = tree?.entries ?? []
-  const isAlone = format !== 'dotenv' && others.length === 0 && rest.length === 0 && key === 'data'
-  return isAlone && value !== undefined && 'type' in value && ['str', 'bytes'].includes(value.type)
+  const hasOnlyDataKey = format !== 'dotenv' && others.length === 0 && rest.length === 0 && key === 'data'
+  return hasOnlyDataKey && value !== undefined && 'type' in value && ['str', 'bytes'].includes(value.type)
     ? value.bytes
     : undefined
 }

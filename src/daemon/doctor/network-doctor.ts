@@ -124,14 +124,14 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     const ids = networkIds()
     const examination = await examine({ Networks: ids.map(ID => ({ ID })) }, signal)
     const isWorker = hasCode(error, 'swarm-worker')
-    const isOutside = hasCode(error, 'swarm-inactive')
+    const isOutsideSwarm = hasCode(error, 'swarm-inactive')
     return {
       Findings: worstFirst([
-        ...(isWorker || isOutside ? [] : [noLeader(error, hostname)]),
+        ...(isWorker || isOutsideSwarm ? [] : [noLeader(error, hostname)]),
         ...ownFindings(examination, hostname),
       ]),
       Notes: [
-        isOutside
+        isOutsideSwarm
           ? 'this host is in no swarm: only its own networks were looked at'
           : isWorker
             ? 'this node is no manager and looked only at itself: ask a manager for the whole swarm'

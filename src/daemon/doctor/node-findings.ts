@@ -4,7 +4,7 @@ import { hasCode, messageOf } from '../../base/errors.ts'
 import { dropRemedy, names } from './path-findings.ts'
 
 /** Larger clock differences affect certificates and logs. Smaller ones may come from the delay of a busy node. */
-const CLOCK_MS_MAX = 5000
+const CLOCK_SKEW_MAX_MS = 5000
 
 export interface AnsweringNode {
   readonly node: Node
@@ -109,15 +109,16 @@ function unreachableManagers(answering: readonly AnsweringNode[]): readonly Netw
 /** Compares with the median clock. */
 function wrongClocks(answering: readonly AnsweringNode[]): readonly NetworkFinding[] {
   const sorted = answering.map(({ aheadMs }) => aheadMs).sort((a, b) => a - b)
-  const usual = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0
+  const medianAheadMs = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0
   return answering
-    .filter(({ aheadMs }) => Math.abs(aheadMs - usual) > CLOCK_MS_MAX)
+    .filter(({ aheadMs }) => Math.abs(aheadMs - medianAheadMs) > CLOCK_SKEW_MAX_MS)
     .map(({ node, aheadMs }) => ({
       Code: 'clock-wrong',
       Nodes: [nodeName(node)],
       Network: '',
       Problem:
-        `its clock is ${Math.round(Math.abs(aheadMs - usual) / 1000)} s ${aheadMs > usual ? 'ahead of' : 'behind'} ` +
+        `its clock is ${Math.round(Math.abs(aheadMs - medianAheadMs) / 1000)} s ` +
+        `${aheadMs > medianAheadMs ? 'ahead of' : 'behind'} ` +
         "the others': certificates may not be valid there, and logs are out of order",
       Remedy: 'let it follow a time server: timedatectl set-ntp true, and see timedatectl timesync-status',
     }))

@@ -131,13 +131,13 @@ function mtuFindings(network: ExaminedPaths): readonly NetworkFinding[] {
 
 /** Wrong checksums are counted by the receiver, and caused by the sender. */
 function wrongChecksums(network: ExaminedPaths): readonly NetworkFinding[] {
-  const counted = (node: ExaminedNode): boolean =>
+  const sawWrongChecksums = (node: ExaminedNode): boolean =>
     (node.examination.Networks.find(({ ID }) => ID === network.id)?.WrongChecksums ?? 0) > 0
   const score = ({ from, to }: BrokenPath<ExaminedNode>, node: ExaminedNode): number =>
-    counted(node === from ? to : from) ? 2 : 1
+    sawWrongChecksums(node === from ? to : from) ? 2 : 1
   return groupByFaultyNode(brokenPaths(network, 'tcp'), score).map(({ node, breaks }) =>
     finding('checksums-wrong', node, network, {
-      Problem: others(breaks, node).some(counted)
+      Problem: others(breaks, node).some(sawWrongChecksums)
         ? `its TCP packets reach ${names(others(breaks, node))} with wrong checksums and are dropped, while pings pass`
         : `TCP does not pass between it and ${names(others(breaks, node))}, while pings do`,
       Remedy:

@@ -50,7 +50,7 @@ export function planExamination(
       plans.get(node.id)?.push({
         ID: network.id,
         Nodes: partnersOf(members, at).map(other => withoutMask(addressOn(other, network.id))),
-        Tasks: shareOf(serving, node.id, at),
+        Tasks: taskAddressesToProbe(serving, node.id, at),
         Services: buildNetworkTable(body, node).services.map(({ serviceId, name, virtualIp, backends }) => ({
           ID: serviceId,
           Name: name,
@@ -103,7 +103,7 @@ export function servingTasks({ tasks }: Pick<ClusterObjects, 'tasks'>, { id }: N
  * All tasks if they are few; else a sample that differs for each node, plus the node's own, which show whether a task
  * responds at all.
  */
-function shareOf(tasks: readonly ServingTask[], nodeId: string, at: number): readonly string[] {
+function taskAddressesToProbe(tasks: readonly ServingTask[], nodeId: string, at: number): readonly string[] {
   const shares = Math.max(Math.ceil(tasks.length / TASKS_MAX), 1)
   return tasks.filter((task, place) => task.nodeId === nodeId || (place + at) % shares === 0).map(task => task.address)
 }

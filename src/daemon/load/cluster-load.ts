@@ -63,7 +63,7 @@ export class ClusterLoad implements LoadBackend {
     const histories = [...new Set(request.history)].slice(0, HISTORIES_MAX)
     const { range = '1h' } = request
     const keys = [...new Set([...request.latest, ...histories])]
-    let pending: LoadMessage | undefined = { latest: this.#latestOf(this.#own(keys)) }
+    let pending: LoadMessage | undefined = { latest: this.#latestOf(this.#localLoad(keys)) }
     let wake = (): void => undefined
     const send: Send = ({ latest = pending?.latest, history }) => {
       const all = { ...pending?.history, ...history }
@@ -74,7 +74,7 @@ export class ClusterLoad implements LoadBackend {
       wake()
     }
     signal.addEventListener('abort', () => wake(), { once: true })
-    if (keys.length > 0) this.#follow(keys, send, signal).catch(() => life.abort())
+    if (keys.length > 0) this.#followLatest(keys, send, signal).catch(() => life.abort())
     for (const key of histories) this.#followHistory(key, range, send, signal).catch(() => life.abort())
     try {
       while (!signal.aborted) {
@@ -88,12 +88,13 @@ export class ClusterLoad implements LoadBackend {
     }
   }
 
-  async #follow(keys: readonly LoadKey[], send: Send, signal: AbortSignal): Promise<void> {
+  async #followLatest(keys: readonly LoadKey[], send: Send, signal: AbortSignal): Promise<void> {
     const { self, readLeader, clock } = this.#deps
     for (let isFirst = true; ; isFirst = false) {
       // Without a leader, or with an older one, only this host's own load is sent.
       const read = self().isManager ? await readLeader(keys, signal).catch(() => undefined) : undefined
-      if (read !== undefined || !isFirst) send({ latest: this.#latestOf([...(read?.loads ?? []), ...this.#own(keys)]) })
+      if (read !== undefined || !isFirst)
+        send({ latest: this.#latestOf([...(read?.loads ?? []), ...this.#localLoad(keys)]) })
       const isWarmingUp = read?.complete === false
       if (isFirst && isWarmingUp) void this.#askFewNodes(keys, send, signal)
       await clock.sleep(isWarmingUp ? WARM_UP_POLL_MS : LOAD_INTERVAL_MS, signal)
@@ -101,7 +102,7 @@ export class ClusterLoad implements LoadBackend {
   }
 
   /** This host's latest load. A manager omits keys that are summed over nodes, of which it has only a share. */
-  #own(keys: readonly LoadKey[]): readonly KeyLoad[] {
+  #localLoad(keys: readonly LoadKey[]): readonly KeyLoad[] {
     const [{ nodeId, isManager }, { latest }] = [this.#deps.self(), this.#deps.sampler]
     if (latest === undefined) return []
     return selectLoad([[nodeId, latest]], isManager ? keys.filter(key => !isSumKey(key)) : keys)
@@ -134,8 +135,10 @@ export class ClusterLoad implements LoadBackend {
     const cached = this.#cache.get(`${range} ${key}`)
     if (cached !== undefined) return send({ history: { [key]: cached.samples } })
     const { nodeId, isManager } = self()
-    const own = key.startsWith('node:') && key !== `node:${nodeId}` ? [] : [nodeId]
-    const nodeIds = isManager ? await this.#nodesOf(key, range, signal).catch(() => (isSumKey(key) ? [] : own)) : own
+    const localNodeIds = key.startsWith('node:') && key !== `node:${nodeId}` ? [] : [nodeId]
+    const nodeIds = isManager
+      ? await this.#nodesOf(key, range, signal).catch(() => (isSumKey(key) ? [] : localNodeIds))
+      : localNodeIds
     const [sum, nowMs] = [new HistorySum(range), clock.nowMs()]
     const listener: SurveyListener = {
       onAnswer: (_, { history, range: answered = '1h' }) => {

@@ -67,7 +67,7 @@ export class LoadSampler {
   }
 
   /** The newest sample, and this host's share in the last hour of each key. Any `node:` key means this host. */
-  answer(keys: readonly string[]): NodeLoadAnswer {
+  lastHour(keys: readonly string[]): NodeLoadAnswer {
     const history = keys.flatMap((key): readonly (readonly [string, LoadSeries])[] => {
       const rings = this.#ringsOf(key)
       return rings.length === 0 ? [] : [[key, seriesOf(rings, this.#latest?.number ?? -1, key.startsWith('node:'))]]
@@ -77,7 +77,7 @@ export class LoadSampler {
 
   /** Like lastHour(), but for any range. */
   async history(keys: readonly string[], range: LoadRange): Promise<NodeLoadAnswer> {
-    if (range === '1h') return this.answer(keys)
+    if (range === '1h') return this.lastHour(keys)
     return { latest: this.#latest, history: await this.#deps.kept.history(keys, range), range }
   }
 

@@ -42,7 +42,7 @@ function follow(t: TestContext, deps: ClusterLoadDeps, request: LoadRequest) {
 
 test('the sampler keeps an hour, also of tasks that have ended', async t => {
   const { clock, sampler, running } = startSampler(t)
-  const cpusOf = (key: string) => sampler.answer([key]).history[key]?.cpus
+  const cpusOf = (key: string) => sampler.lastHour([key]).history[key]?.cpus
   await clock.advance(1_000)
   running.set('a', clock.monotonicMs()).set('b', clock.monotonicMs())
   await clock.advance(20_000)
@@ -73,7 +73,7 @@ test('a manager of 1,000 nodes answers at once, omits silent and older nodes, an
     }),
     askNode: async (nodeId, { keys }) => {
       calls++
-      return nodeId === 'n1' ? new Promise(() => undefined) : nodeId === 'n2' ? undefined : sampler.answer(keys)
+      return nodeId === 'n1' ? new Promise(() => undefined) : nodeId === 'n2' ? undefined : sampler.lastHour(keys)
     },
   }
   const { life, messages, ended } = follow(t, deps, { latest: ['node:*'], history: ['cluster'] })

@@ -46,18 +46,18 @@ export class NodeSurvey {
       if (state.hasNews && !signal.aborted) onResult()
       state.hasNews = false
     }
-    const wait = (): void => {
+    const restartPartialResultTimer = (): void => {
       state.patience?.cancel()
       state.patience = this.#clock.after(PARTIAL_RESULT_MS, show)
     }
-    wait()
+    restartPartialResultTimer()
     await Promise.allSettled(
       nodeIds.map(async nodeId => {
         const answer = await this.#limiter.run(() => this.#queryWithTimeout(nodeId, query, signal))
         if (answer === undefined) return
         onAnswer(nodeId, answer)
         state.hasNews = true
-        wait()
+        restartPartialResultTimer()
       }),
     )
     state.patience?.cancel()

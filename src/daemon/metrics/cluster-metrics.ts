@@ -145,15 +145,15 @@ export class ClusterMetrics {
     const tasksOf = grouped(tasks.filter(isTaskLive), ({ nodeId }) => [nodeId])
     for (const { id, role, spec, description, status, managerStatus } of nodes) {
       const labels = { node: description?.hostname ?? '', node_id: id }
-      const own = tasksOf.get(id) ?? []
+      const nodeTasks = tasksOf.get(id) ?? []
       const reserved = (what: 'nanoCpus' | 'memoryBytes'): number =>
-        own.reduce((sum, task) => sum + (task.spec?.resources?.reservations?.[what] ?? 0), 0)
+        nodeTasks.reduce((sum, task) => sum + (task.spec?.resources?.reservations?.[what] ?? 0), 0)
       const version = description?.engineVersion ?? ''
       this.#gauges.add('node_info', { ...labels, role, availability: spec?.availability ?? '', version }, 1)
       this.#gauges.add('node_ready', labels, status?.state === 'ready')
       const disk = diskStateOf(description)?.level.replace('-', '_') ?? 'ok'
       this.#gauges.add('node_disk_state', { ...labels, state: disk }, 1)
-      this.#gauges.add('node_tasks_running', labels, own.filter(task => stateOf(task) === 'running').length)
+      this.#gauges.add('node_tasks_running', labels, nodeTasks.filter(task => stateOf(task) === 'running').length)
       this.#gauges.add('node_cpu_cores', labels, (description?.resources?.nanoCpus ?? 0) / 1e9)
       this.#gauges.add('node_memory_bytes', labels, description?.resources?.memoryBytes ?? 0)
       this.#gauges.add('node_reserved_cpu_cores', labels, reserved('nanoCpus') / 1e9)

@@ -18,18 +18,18 @@ export interface NetworkSettings {
 export class Network {
   readonly proxies: () => Promise<Proxies>
   readonly #roots: () => Promise<string>
-  readonly #isOutdated: (() => Promise<boolean>) | undefined
+  readonly #isMessageOutdated: (() => Promise<boolean>) | undefined
   /** Cached TLS context. Parsing the host's CA bundle costs more than a handshake. */
   #trust: { readonly roots: string; readonly context: SecureContext } | undefined
 
   /** @param isMessageOutdated called once a connection is open; if it returns true, `connect` fails */
-  constructor({ proxies, roots }: NetworkSettings, isOutdated?: () => Promise<boolean>) {
-    this.#isOutdated = isOutdated
+  constructor({ proxies, roots }: NetworkSettings, isMessageOutdated?: () => Promise<boolean>) {
+    this.#isMessageOutdated = isMessageOutdated
     this.proxies = proxies
     this.#roots = roots
   }
 
-  async trust(): Promise<SecureContext> {
+  async secureContext(): Promise<SecureContext> {
     const roots = await this.#roots()
     if (this.#trust?.roots !== roots) this.#trust = { roots, context: createSecureContext({ ca: roots }) }
     return this.#trust.context
@@ -43,12 +43,17 @@ export class Network {
     // Avoids an unhandled rejection: after an abort nobody awaits this promise.
     connecting.catch(() => undefined)
     const socket = await abortable(connecting, signal)
-    if ((await this.#isOutdated?.()) === true) throw new Error('the message is outdated')
+    if ((await this.#isMessageOutdated?.()) === true) throw new Error('the message is outdated')
     return socket
   }
 
   async secure(socket: Socket, host: string, signal: AbortSignal): Promise<Socket> {
-    const options = { socket, host, secureContext: await this.trust(), ...(isIP(host) === 0 && { servername: host }) }
+    const options = {
+      socket,
+      host,
+      secureContext: await this.secureContext(),
+      ...(isIP(host) === 0 && { servername: host }),
+    }
     const secured = destroyOnAbort(connectTls(options), signal)
     const handshake = new Promise<Socket>((resolve, reject) => {
       secured.once('secureConnect', () => resolve(secured)).once('error', reject)

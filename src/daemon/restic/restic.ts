@@ -7,7 +7,7 @@ import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
 import { parseProcStat } from '../../base/text/proc-stat.ts'
-import { proxyUnlessNear, type Proxies } from '../../system/proxy-rules.ts'
+import { proxyUnlessPrivate, type Proxies } from '../../system/proxy-rules.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
 import {
   isPermanentFailure,
@@ -132,7 +132,7 @@ export class Restic {
     const address = this.settings.repository.replace(/^s3:(?:\/\/)?/, '')
     const url = address.includes('://') ? address : `https://${address}`
     if (this.settings.place.kind !== 's3' || !URL.canParse(url)) return {}
-    const proxy = await proxyUnlessNear(new URL(url), this.host.proxies ?? {})
+    const proxy = await proxyUnlessPrivate(new URL(url), this.host.proxies ?? {})
     return proxy === undefined ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy }
   }
 }
@@ -183,19 +183,19 @@ export async function isOnSameDisk({ settings, host }: Restic): Promise<boolean>
 /** Stops a restic process on request, or when it shows no I/O and no CPU activity. */
 class ResticWatchdog {
   reason: Error | undefined
-  readonly #host: ResticDeps
+  readonly #deps: ResticDeps
   readonly #settings: BackupSettings
   #pid: number | undefined
   #timer: Timer | undefined
 
   constructor(host: ResticDeps, settings: BackupSettings) {
-    this.#host = host
+    this.#deps = host
     this.#settings = settings
   }
 
   start(pid: number): void {
     this.#pid = pid
-    const { clock, limits } = this.#host
+    const { clock, limits } = this.#deps
     const stallMs = limits.stallMs * (this.#settings.place.kind === 'folder' ? LOCAL_STALL_TIMEOUT_FACTOR : 1)
     const checks = 6
     const samples = [readProcessUsage(pid)]
@@ -219,8 +219,8 @@ class ResticWatchdog {
     if (this.reason !== undefined || pid === undefined) return
     this.reason = reason
     this.#timer?.cancel()
-    this.#host.processes.kill(pid, SIGINT)
-    this.#timer = this.#host.clock.after(STOP_GRACE_MS, () => this.#host.processes.kill(pid, SIGKILL))
+    this.#deps.processes.kill(pid, SIGINT)
+    this.#timer = this.#deps.clock.after(STOP_GRACE_MS, () => this.#deps.processes.kill(pid, SIGKILL))
   }
 
   end(): void {

@@ -16,7 +16,7 @@ export function createStackFilesBackend(
       describeImage(image, AbortSignal.any([signal, AbortSignal.timeout(REGISTRY_TIMEOUT_MS)])).catch(() => undefined),
   })
   return {
-    write: async (name, signal) => (await import('./stack-files.ts')).writeStackFile(name, sources(signal)),
+    write: async (name, signal) => (await import('./stack-files.ts')).exportStackFile(name, sources(signal)),
     read: async (name, text, signal) => (await import('./stack-files.ts')).readStackFile(name, text, sources(signal)),
   }
 }

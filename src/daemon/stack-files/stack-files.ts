@@ -22,7 +22,7 @@ export interface StackFileSources {
 }
 
 /** A Compose file of the stack's running specs. @throws ShoalError `no-such-stack` (not-found) */
-export async function writeStackFile(name: string, sources: StackFileSources): Promise<string> {
+export async function exportStackFile(name: string, sources: StackFileSources): Promise<string> {
   const running = await runningStack(name, sources)
   if (running.services.length === 0)
     throw new ShoalError('not-found', 'no-such-stack', `nothing found in stack: ${name}`)
@@ -35,18 +35,18 @@ export async function readStackFile(name: string, text: string, sources: StackFi
   const { request, resolveImage, warnings } = convertStack({ stack: name, model, isShoal: true })
   const running = await runningStack(name, sources)
   const exported = (await runningFile(running)).specs
-  const unknown = new Set<string>()
+  const unresolvedImages = new Set<string>()
   const finish = async (edited: ServiceSpec): Promise<ServiceSpec> => {
     const [current, before] = [running.services.find(({ Name }) => Name === edited.Name), exported.get(edited.Name)]
     const spec = current === undefined || before === undefined ? edited : keepUnedited(current, before, edited)
     const resolve = resolveImage[edited.Name ?? ''] ?? 'changed'
     if (resolve !== 'always' && imageOf(before) === imageOf(edited)) return spec
     const pinned = await pinImage(withImageOf(edited, spec), undefined, resolve, sources.askRegistry)
-    if (pinned.unknown !== undefined) unknown.add(pinned.unknown)
+    if (pinned.unknown !== undefined) unresolvedImages.add(pinned.unknown)
     return pinned.spec
   }
   const services = await Promise.all((request.Services ?? []).map(finish))
-  const unpinned = [...unknown].map(
+  const unpinned = [...unresolvedImages].map(
     image => `${image} could not be resolved to a digest: each node pulls the tag itself`,
   )
   return {
@@ -120,10 +120,12 @@ function keepUnedited<T>(running: T, exported: T, edited: T): T {
 function merged(running: unknown, exported: unknown, edited: unknown): unknown {
   if (isDeepStrictEqual(exported, edited)) return running
   if (!isFields(running) || !isFields(exported) || !isFields(edited)) return edited
-  const own = (fields: Fields, key: string): unknown => (Object.hasOwn(fields, key) ? fields[key] : undefined)
+  const ownProperty = (fields: Fields, key: string): unknown => (Object.hasOwn(fields, key) ? fields[key] : undefined)
   return Object.fromEntries(
     Object.keys({ ...running, ...edited })
-      .map(key => [key, merged(own(running, key), own(exported, key), own(edited, key))] as const)
+      .map(
+        key => [key, merged(ownProperty(running, key), ownProperty(exported, key), ownProperty(edited, key))] as const,
+      )
       .filter(([, value]) => value !== undefined),
   )
 }

@@ -4,21 +4,21 @@ import { ShoalError } from '../../base/errors.ts'
 /** A restartable timeout. Its signal aborts when it expires, when the outer signal aborts, or on disposal. */
 export class Deadline implements Disposable {
   readonly signal: AbortSignal
-  readonly #own = new AbortController()
+  readonly #controller = new AbortController()
   readonly #clock: Clock
   readonly #limitMs: number
   #timer: Timer | undefined
-  #isOver = false
+  #hasExpired = false
 
   constructor(clock: Clock, limitMs: number, outer: AbortSignal) {
-    this.signal = AbortSignal.any([outer, this.#own.signal])
+    this.signal = AbortSignal.any([outer, this.#controller.signal])
     this.#clock = clock
     this.#limitMs = limitMs
     this.restart()
   }
 
-  get isOver(): boolean {
-    return this.#isOver
+  get hasExpired(): boolean {
+    return this.#hasExpired
   }
 
   /** Stops the timer until restart() is called. */
@@ -29,14 +29,14 @@ export class Deadline implements Disposable {
   restart(): void {
     this.pause()
     this.#timer = this.#clock.after(this.#limitMs, () => {
-      this.#isOver = true
+      this.#hasExpired = true
       const message = `no answer within ${this.#limitMs / 1000} s`
-      this.#own.abort(new ShoalError('deadline-exceeded', 'node-unreachable', message))
+      this.#controller.abort(new ShoalError('deadline-exceeded', 'node-unreachable', message))
     })
   }
 
   [Symbol.dispose](): void {
     this.pause()
-    this.#own.abort()
+    this.#controller.abort()
   }
 }

@@ -43,11 +43,11 @@ export function createTaskAccess(deps: TaskAccessDeps): TaskAccessBackend {
 
 async function connect(client: RpcClient, target: RelayTarget, signal: AbortSignal): Promise<TargetLocation> {
   const { stream, found } = dial(client, target)
-  const leave = (): void => {
+  const onAbort = (): void => {
     stream.destroy()
   }
-  signal.addEventListener('abort', leave, { once: true })
-  stream.once('close', () => signal.removeEventListener('abort', leave))
+  signal.addEventListener('abort', onAbort, { once: true })
+  stream.once('close', () => signal.removeEventListener('abort', onAbort))
   const { here, ...place } = await found
   signal.throwIfAborted()
   if (here) stream.destroy()

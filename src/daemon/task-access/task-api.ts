@@ -34,13 +34,13 @@ export function createTaskApi(
   return {
     serve: async (open, signal) => {
       const stream = new RelayStream({ open, lingers: true })
-      const leave = (): void => {
+      const onAbort = (): void => {
         stream.destroy(new Error('this node ends'))
       }
-      signal.addEventListener('abort', leave, { once: true })
+      signal.addEventListener('abort', onAbort, { once: true })
       server.accept(stream)
       await stream.over
-      signal.removeEventListener('abort', leave)
+      signal.removeEventListener('abort', onAbort)
     },
     [Symbol.asyncDispose]: async () => server[Symbol.asyncDispose](),
   }

@@ -9,7 +9,7 @@ import { timeText } from '../../http/convert/json-value.ts'
 import { json } from '../../http/server/reply.ts'
 import { managerCaller } from '../api/call-manager.ts'
 import type { FeatureApi, FeatureDeps } from '../feature.ts'
-import { ownTroubles, restartLoops, type OwnState } from './own-troubles.ts'
+import { ownTroubles, restartLoops, type HostState } from './own-troubles.ts'
 
 type Deps = Pick<FeatureDeps, 'swarm' | 'engine' | 'agent' | 'diskState' | 'clock'>
 
@@ -53,14 +53,14 @@ function isDemoted({ swarm }: Deps, error: unknown): boolean {
   return swarm.ownManager === undefined || hasCode(error, 'manager-not-wanted')
 }
 
-function disconnectionOf({ swarm, agent }: Deps): OwnState['disconnection'] {
+function disconnectionOf({ swarm, agent }: Deps): HostState['disconnection'] {
   const { localState, error } = swarm
   if (localState === 'inactive' || agent()?.state.isConnected === true) return undefined
   if (localState === 'locked') return { reason: 'its keys are sealed by autolock', isLocked: true }
   return { reason: error || agent()?.state.error || 'no manager has answered yet', isLocked: false }
 }
 
-async function hostTroubles(deps: Deps, disconnection: OwnState['disconnection']): Promise<TroublesJson> {
+async function hostTroubles(deps: Deps, disconnection: HostState['disconnection']): Promise<TroublesJson> {
   const { swarm, engine, clock } = deps
   const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
   const ingressProblem = deps.agent()?.state.node?.description?.httpProblem

@@ -11,7 +11,7 @@ const SHORT_RUN_MS = 10_000
 /** The delay before the third restart in a row. */
 const THIRD_DELAY_MS = 400
 
-export interface OwnState {
+export interface HostState {
   readonly node: TroubleSubject
   readonly disk: DiskState | undefined
   readonly ingressProblem: string | undefined
@@ -20,7 +20,7 @@ export interface OwnState {
 }
 
 /** This host's troubles. Their start time is not recorded anywhere, so they are dated `nowMs`. */
-export function ownTroubles({ node, disk, ingressProblem, disconnection }: OwnState, nowMs: number): Trouble[] {
+export function ownTroubles({ node, disk, ingressProblem, disconnection }: HostState, nowMs: number): Trouble[] {
   return [
     ...(disconnection === undefined ? [] : [disconnected(node, disconnection)]),
     ...(disk === undefined ? [] : [diskTrouble(node, disk)]),
@@ -30,7 +30,7 @@ export function ownTroubles({ node, disk, ingressProblem, disconnection }: OwnSt
 
 function disconnected(
   node: TroubleSubject,
-  { reason, isLocked }: NonNullable<OwnState['disconnection']>,
+  { reason, isLocked }: NonNullable<HostState['disconnection']>,
 ): TroubleDraft {
   return {
     kind: 'node-disconnected',

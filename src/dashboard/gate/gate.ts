@@ -124,8 +124,8 @@ export class Gate implements AsyncDisposable {
     const { host = '', origin } = headers
     const { tlsServer, isBehindIngress = false } = this.#deps
     const [, address, name] = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9_.-]+))(?::\d+)?$/.exec(host.toLowerCase()) ?? []
-    const called = address ?? name
-    if (called === undefined || !this.#deps.isOwnName(called))
+    const requestedHost = address ?? name
+    if (requestedHost === undefined || !this.#deps.isOwnName(requestedHost))
       throw new ShoalError('permission-denied', 'foreign-host', 'the dashboard has another name: use that of its link')
     // Defence in depth: the ingress forwards only HTTPS requests to the dashboard.
     if (isBehindIngress && headers['x-forwarded-proto'] !== 'https')

@@ -22,7 +22,7 @@ const FILES: ReadonlyMap<string, string> = new Map([
   ['icon.svg', 'image/svg+xml'],
 ])
 
-interface Loaded {
+interface CachedFile {
   /** Size and modification time. */
   readonly stamp: string
   readonly etag: string
@@ -50,7 +50,7 @@ export function pageFileAt(path: string): string | undefined {
 /** Serves the page's static files. They hold no cluster data, so they need no authentication. */
 export class PageFiles {
   readonly #folder: string
-  readonly #loaded = new Map<string, Loaded>()
+  readonly #loaded = new Map<string, CachedFile>()
 
   constructor(folder: string) {
     this.#folder = folder
@@ -77,7 +77,7 @@ export class PageFiles {
     response.end(body)
   }
 
-  async #load(name: string): Promise<Loaded> {
+  async #load(name: string): Promise<CachedFile> {
     const path = join(this.#folder, name)
     const { size, mtimeMs } = await stat(path).catch((cause: unknown) => {
       const message = `the dashboard's file ${name} is missing: install Shoal again, or run 'npm run build'`

@@ -8,7 +8,7 @@ import { readGrant, signGrant, type Grant } from './grants.ts'
 import type { Sessions, Visitor } from './sessions.ts'
 
 /** Open connections recheck their expiry at least this often: the wall clock may jump, and timer delays are limited. */
-const EXPIRY_REVIEW_MS = 60_000
+const EXPIRY_RECHECK_MS = 60_000
 const TOKEN_NAMES_MAX = 10_000
 
 interface Credentials {
@@ -21,7 +21,7 @@ interface Credentials {
 /** The sessions of a manager's gate: invitations, single sign-on and tokens. */
 export class TeamSessions implements Sessions {
   readonly #clock: Clock
-  readonly #reviews = new Set<() => void>()
+  readonly #rechecks = new Set<() => void>()
   /** By digest. Revoked tokens stay, for the audit log. */
   readonly #tokenNames = new Map<string, string>()
   #credentials: Credentials | undefined
@@ -38,11 +38,11 @@ export class TeamSessions implements Sessions {
     this.#credentials = state && credentialsOf(state)
     if (this.#tokenNames.size > TOKEN_NAMES_MAX) this.#tokenNames.clear()
     for (const [digest, { name }] of this.#credentials?.tokens ?? []) this.#tokenNames.set(digest, name)
-    for (const review of [...this.#reviews]) review()
+    for (const recheck of [...this.#rechecks]) recheck()
   }
 
   open(token: string): Session | undefined {
-    const { key } = this.#require()
+    const { key } = this.#requireCredentials()
     const grant = this.#valid(readGrant(key, 'link', token))
     if (grant === undefined || grant.role === 'deployer') return undefined
     const { linkUntilMs = Infinity, ...rest } = grant
@@ -63,32 +63,32 @@ export class TeamSessions implements Sessions {
   }
 
   #grantOf(text: string): Grant | undefined {
-    const { key, tokens } = this.#require()
+    const { key, tokens } = this.#requireCredentials()
     return this.#valid(text.startsWith(TOKEN_PREFIX) ? tokens.get(sha256Hex(text)) : readGrant(key, 'session', text))
   }
 
   #valid(grant: Grant | undefined): Grant | undefined {
-    const isRevoked = grant?.ids?.some(id => !this.#require().ids.has(id)) === true
+    const isRevoked = grant?.ids?.some(id => !this.#requireCredentials().ids.has(id)) === true
     return grant === undefined || isRevoked || grant.untilMs <= this.#clock.nowMs() ? undefined : grant
   }
 
   #watch(key: string, end: () => void): () => void {
     let timer: Timer | undefined
-    const review = (): void => {
+    const recheck = (): void => {
       timer?.cancel()
       const grant = this.#credentials && this.#grantOf(key)
       if (grant === undefined) end()
-      else timer = this.#clock.after(Math.min(grant.untilMs - this.#clock.nowMs(), EXPIRY_REVIEW_MS), review)
+      else timer = this.#clock.after(Math.min(grant.untilMs - this.#clock.nowMs(), EXPIRY_RECHECK_MS), recheck)
     }
-    this.#reviews.add(review)
-    review()
+    this.#rechecks.add(recheck)
+    recheck()
     return () => {
       timer?.cancel()
-      this.#reviews.delete(review)
+      this.#rechecks.delete(recheck)
     }
   }
 
-  #require(): Credentials {
+  #requireCredentials(): Credentials {
     if (this.#credentials !== undefined) return this.#credentials
     throw new ShoalError(
       'unavailable',

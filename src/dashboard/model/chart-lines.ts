@@ -5,8 +5,8 @@ import { LOAD_RANGES, type LoadRange } from '../../api/dashboard/load-ranges.ts'
 export type Point = readonly [x: number, value: number]
 export type Measure = 'cpu' | 'memory' | 'disk'
 
-export function valueOf([, cpu, memory, disk = 0]: LoadSample, of: Measure): number {
-  return { cpu, memory, disk }[of]
+export function valueOf([, cpu, memory, disk = 0]: LoadSample, measure: Measure): number {
+  return { cpu, memory, disk }[measure]
 }
 
 /**
@@ -15,20 +15,22 @@ export function valueOf([, cpu, memory, disk = 0]: LoadSample, of: Measure): num
  */
 export function chartLines(
   samples: readonly LoadSample[],
-  of: Measure,
+  measure: Measure,
   range: LoadRange,
   nowMs: number,
 ): readonly (readonly Point[])[] {
   if (range === '1h') {
     const [fromMs = 0, toMs = 0] = [samples[0]?.[0], samples.at(-1)?.[0]]
-    return toMs > fromMs ? [samples.map(sample => [(sample[0] - fromMs) / (toMs - fromMs), valueOf(sample, of)])] : []
+    return toMs > fromMs
+      ? [samples.map(sample => [(sample[0] - fromMs) / (toMs - fromMs), valueOf(sample, measure)])]
+      : []
   }
   const { stepMs, steps } = LOAD_RANGES[range]
   const stepOf = (atMs: number): number => Math.floor(atMs / stepMs) - Math.floor(nowMs / stepMs) + steps - 1
   const lines: Point[][] = []
   let next: number | undefined
   for (const sample of samples) {
-    const [step, value] = [stepOf(sample[0]), valueOf(sample, of)]
+    const [step, value] = [stepOf(sample[0]), valueOf(sample, measure)]
     if (step < 0 || step >= steps) continue
     if (step !== next) lines.push([])
     lines.at(-1)?.push([step / steps, value], [(step + 1) / steps, value])

@@ -75,13 +75,13 @@ export function changeSummary(stack: string, change: StackChange): string {
   const { Kind, Name, Action } = change
   const subject = `${Kind === 'service' ? '' : `${Kind} `}${nameInStack(stack, Name)}`
   if (Action !== 'update') return `${subject} ${Action === 'create' ? 'added' : 'removed'}`
-  const names = new Set(ownFields(change).map(({ Path }) => fieldName(Path)))
+  const names = new Set(shownFields(change).map(({ Path }) => fieldName(Path)))
   return `${subject}: ${[...names].join(', ') || 'labels'}`
 }
 
 /** The old and new values of a change. Most are hidden from roles below admin. */
 export function changedValues(change: StackChange): readonly SpecChange[] {
-  return ownFields(change).flatMap(({ Path, Before, After }) =>
+  return shownFields(change).flatMap(({ Path, Before, After }) =>
     // Zero replicas is a real value, but specChanges() treats zero as an absent field.
     Path.endsWith('.Replicas')
       ? specChanges(JSON.stringify(Before), JSON.stringify(After), Path)
@@ -90,7 +90,7 @@ export function changedValues(change: StackChange): readonly SpecChange[] {
 }
 
 /** Leaves out the label that only repeats the image. */
-function ownFields({ Fields }: StackChange): StackChange['Fields'] {
+function shownFields({ Fields }: StackChange): StackChange['Fields'] {
   return Fields.filter(({ Path }) => !Path.includes(STACK_IMAGE_LABEL))
 }
 

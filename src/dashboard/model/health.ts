@@ -69,20 +69,21 @@ export function serviceHealth(facts: ServiceFacts, context: HealthContext): Heal
   const troubles = facts.troubles.filter(({ IsEvent, Kind }) => !IsEvent && !ADVISORY_KINDS.includes(Kind))
   const faulty = slots.find(({ phase }) => phase === 'failed') ?? slots.find(slot => isStuck(slot, context))
   const isFaulty = faulty !== undefined || troubles.length > 0
-  const unwell = (level: HealthLevel): Health => {
+  const withFault = (level: HealthLevel): Health => {
     const slot = faulty ?? slots.find(({ isServing }) => !isServing)
     const lost = slot && lostNodeOf(slot, context.nodes)
     if (lost !== undefined) return { level, reason: `its node ${lost.name} is down`, slot, lostNodeId: lost.id }
     const reason = slot ? slotReason(slot, context.nowMs) : firstSentence(troubles[0]?.Cause ?? 'it has no task')
     return { level, reason: reason + updateNote(service), slot }
   }
-  const well = (level: HealthLevel): Health => ({ level: context.isStale ? 'unknown' : level, reason: '' })
-  if (service.hasRuns) return isFaulty ? unwell('failing') : well(running > 0 ? 'healthy' : restingLevel(facts))
-  if (wanted === 0) return well(restingLevel(facts))
+  const withoutFault = (level: HealthLevel): Health => ({ level: context.isStale ? 'unknown' : level, reason: '' })
+  if (service.hasRuns)
+    return isFaulty ? withFault('failing') : withoutFault(running > 0 ? 'healthy' : restingLevel(facts))
+  if (wanted === 0) return withoutFault(restingLevel(facts))
   const isFirstStart = service.update === undefined && slots.every(({ attempts }) => attempts.length === 1)
-  if (running === 0 && (isFaulty || !isFirstStart)) return unwell(context.isPartial ? 'failing' : 'down')
-  if (isFaulty) return unwell(troubles.some(({ Severity }) => Severity === 'critical') ? 'failing' : 'degraded')
-  return well(isUpdating(service) ? 'updating' : running < wanted ? 'starting' : 'healthy')
+  if (running === 0 && (isFaulty || !isFirstStart)) return withFault(context.isPartial ? 'failing' : 'down')
+  if (isFaulty) return withFault(troubles.some(({ Severity }) => Severity === 'critical') ? 'failing' : 'degraded')
+  return withoutFault(isUpdating(service) ? 'updating' : running < wanted ? 'starting' : 'healthy')
 }
 
 /** Why a service without a fault runs no task, in the words of `shoal service ls`. */

@@ -15,7 +15,7 @@ export interface LogSearch {
   readonly until: string
 }
 
-export interface Found {
+export interface SearchResult {
   readonly lines: readonly FoundLine[]
   readonly warnings: readonly string[]
 }
@@ -57,7 +57,7 @@ export function logFileText(lines: readonly FoundLine[]): string {
 }
 
 /** Parses the JSON lines of a search response. A mid-stream error becomes a warning; earlier results are kept. */
-export function readFound(body: string): Found {
+export function parseSearchResult(body: string): SearchResult {
   const messages = body
     .split('\n')
     .filter(line => line.trim() !== '')

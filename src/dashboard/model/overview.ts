@@ -134,11 +134,11 @@ function replicasOf(service: ServiceRow, all: readonly Slot[], context: HealthCo
   )
   if (service.replicas !== undefined) return [...live, ...dead.slice(0, Math.max(0, service.replicas - live.length))]
   // A global service's replica on a down node counts as missing only if the service has no live replica.
-  const isMissed = ({ task }: Slot): boolean =>
+  const countsAsMissing = ({ task }: Slot): boolean =>
     isLost(task, context)
       ? live.length === 0 && !service.hasRuns
       : service.hasRuns || context.nodes.get(task.nodeId)?.availability === 'active'
-  return [...live, ...dead.filter(isMissed)]
+  return [...live, ...dead.filter(countsAsMissing)]
 }
 
 /** Replicas that have finished their work are not wanted any more. */
@@ -151,13 +151,16 @@ function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): 
   const { nodes, nowMs, isStale } = context
   // After a rollback of start-first, the wanted task is older than the failed one.
   const rank = ({ isWanted, hasEnded }: Task): number => Number(isWanted && !hasEnded)
-  const [task, last] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
+  const [task, previous] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
   if (task === undefined) return []
   const recent = attempts.filter(
     each => each.phase === 'failed' && each.isCurrent && (each === task || nowMs - each.sinceMs < RECENT_FAILURE_MS),
   )
   const isLooping = recent.length >= LOOP_FAILURES_MIN
-  const recoveredMs = Math.max(RECOVERED_MS, isLooping ? 2 * ((last?.sinceMs ?? 0) - (last?.createdMs ?? 0)) : 0)
+  const recoveredMs = Math.max(
+    RECOVERED_MS,
+    isLooping ? 2 * ((previous?.sinceMs ?? 0) - (previous?.createdMs ?? 0)) : 0,
+  )
   const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > recoveredMs)
   const failures = hasRecovered ? [] : recent
   const isSteady = (each: Task): boolean => !isLooping || nowMs - each.sinceMs >= STEADY_MS

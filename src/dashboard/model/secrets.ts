@@ -26,8 +26,10 @@ export function consumersOf(
         kind === 'secret'
           ? Secrets?.map(({ SecretName, SecretID }) => ({ name: SecretName, id: SecretID }))
           : Configs?.map(({ ConfigName, ConfigID }) => ({ name: ConfigName, id: ConfigID }))
-      const own = references?.filter(({ name }) => name === Spec?.Name) ?? []
-      return own.length === 0 ? [] : { id, name: spec?.Name ?? id, isOutdated: own.some(each => each.id !== ID) }
+      const matching = references?.filter(({ name }) => name === Spec?.Name) ?? []
+      return matching.length === 0
+        ? []
+        : { id, name: spec?.Name ?? id, isOutdated: matching.some(each => each.id !== ID) }
     })
     .sort((one, other) => one.name.localeCompare(other.name))
 }

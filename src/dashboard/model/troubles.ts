@@ -33,7 +33,8 @@ export function groupTroubles({ services, nodes }: Overview, all: readonly Troub
 
 /** What is down, such as `2 services and 1 node are down`; undefined if nothing is known to be. */
 export function outageHeadline(troubleGroups: readonly TroubleGroup[]): string | undefined {
-  const count = (which: TroubleClass): number => troubleGroups.filter(group => group.class === which).length
+  const count = (troubleClass: TroubleClass): number =>
+    troubleGroups.filter(group => group.class === troubleClass).length
   if (count('no-leader') > 0) return 'The present state is unknown'
   const [services, nodes] = [count('service-down'), count('node-down')]
   if (services + nodes === 0) return undefined
@@ -47,26 +48,28 @@ export function outageHeadline(troubleGroups: readonly TroubleGroup[]): string |
 function serviceGroup(summary: ServiceSummary): readonly TroubleGroup[] {
   const { service, health, running, wanted, troubles } = summary
   const worst = troubles.find(({ Severity }) => Severity === 'critical') ?? troubles[0]
-  const own = { key: service.id, troubles, summary }
+  const serviceFields = { key: service.id, troubles, summary }
   const isTroubleClearer = health.reason === '' || running >= wanted || service.hasRuns
   if (worst !== undefined && isTroubleClearer)
-    return [{ ...groupOfOne(worst), ...(health.level === 'failing' && classed('critical')), ...own }]
+    return [{ ...groupOfOne(worst), ...(health.level === 'failing' && classFields('critical')), ...serviceFields }]
   if (health.reason === '') return []
-  const which = health.level === 'down' ? 'service-down' : health.level === 'failing' ? 'critical' : 'degraded'
+  const troubleClass = health.level === 'down' ? 'service-down' : health.level === 'failing' ? 'critical' : 'degraded'
   const title = `${service.name} is ${health.level}`
-  return [{ ...own, ...classed(which), title, figure: `${running}/${wanted}`, reason: health.reason }]
+  return [
+    { ...serviceFields, ...classFields(troubleClass), title, figure: `${running}/${wanted}`, reason: health.reason },
+  ]
 }
 
 function groupOfOne(trouble: TroubleJson): TroubleGroup {
   const { ID, Kind, Severity, Title, Cause } = trouble
-  const which = Kind === 'quorum-lost' ? 'no-leader' : Kind === 'node-down' ? Kind : Severity
+  const troubleClass = Kind === 'quorum-lost' ? 'no-leader' : Kind === 'node-down' ? Kind : Severity
   // A title may end in a count. Drop it for a down node: it counts services, which have their own lines.
   const [title = '', ...figure] = Title.split(': ')
   const lead = figure.length === 0 || Kind === 'node-down' ? '' : `${figure.join(': ')}. `
   const reason = lead + firstSentence(Cause)
-  return { key: ID, ...classed(which), title, figure: '', reason, troubles: [trouble] }
+  return { key: ID, ...classFields(troubleClass), title, figure: '', reason, troubles: [trouble] }
 }
 
-function classed(which: TroubleClass): Pick<TroubleGroup, 'class' | 'isSevere'> {
-  return { class: which, isSevere: CLASSES.indexOf(which) <= CLASSES.indexOf('critical') }
+function classFields(troubleClass: TroubleClass): Pick<TroubleGroup, 'class' | 'isSevere'> {
+  return { class: troubleClass, isSevere: CLASSES.indexOf(troubleClass) <= CLASSES.indexOf('critical') }
 }

@@ -37,6 +37,6 @@ export function volumeSummaries(
 
 /** Describes a transfer by its target node and progress: `to node-2, 40 %`. */
 export function transferText({ To, Progress }: VolumeTransferJson): string {
-  const isCounted = Progress?.Pass === 1 && Progress.TotalBytes > 0
-  return `to ${To}${isCounted ? `, ${percent(Progress.Bytes / Progress.TotalBytes)}` : ''}`
+  const hasPercentage = Progress?.Pass === 1 && Progress.TotalBytes > 0
+  return `to ${To}${hasPercentage ? `, ${percent(Progress.Bytes / Progress.TotalBytes)}` : ''}`
 }

@@ -188,13 +188,13 @@ function OutageBar(): VNode | null {
 /** Warns when the data is stale or comes from a worker, so that it is not mistaken for the cluster's current state. */
 function Banner(): VNode | null {
   const { feed, state, troubleGroups, nowMs } = useDashboard()
-  const old = feed.outage ?? state.stale
+  const staleness = feed.outage ?? state.stale
   const isReasonListed = feed.outage === undefined && troubleGroups[0]?.class === 'no-leader'
-  if (old !== undefined)
+  if (staleness !== undefined)
     return (
       <p class="banner" role="alert">
-        <b>As of {duration(nowMs - old.sinceMs)} ago.</b>{' '}
-        {isReasonListed ? 'This page shows the last known state.' : sentence(old.reason)}
+        <b>As of {duration(nowMs - staleness.sinceMs)} ago.</b>{' '}
+        {isReasonListed ? 'This page shows the last known state.' : sentence(staleness.reason)}
       </p>
     )
   if (state.info?.role !== 'worker') return null

@@ -27,7 +27,7 @@ async function act(
   await request(session, 'POST', `/shoal/services/${id}/${action}`, { Version: version, ...body })
 }
 
-function actNow(dashboard: Dashboard, ...what: [service: ServiceRow, action: ServiceAction, body?: object]): void {
+function actOrNotify(dashboard: Dashboard, ...what: [service: ServiceRow, action: ServiceAction, body?: object]): void {
   act(dashboard, ...what).catch((error: Error) => dashboard.showNotice(error.message, true))
 }
 
@@ -36,8 +36,8 @@ export function Scale({ service }: ServiceProps): VNode {
   const { name, replicas, mode } = service
   if (!useHasRole('operator') || replicas === undefined) return <span class="dim">{replicas ?? mode}</span>
   const addsWriter = service.writesData === true && replicas === 1
-  const step = (Replicas: number): void => actNow(dashboard, service, 'scale', { Replicas })
-  const ask = (proposal: number): void =>
+  const scaleTo = (Replicas: number): void => actOrNotify(dashboard, service, 'scale', { Replicas })
+  const openScaleDialog = (proposal: number): void =>
     dashboard.showDialog(
       <Dialog
         title={`Scale ${name}`}
@@ -56,17 +56,21 @@ export function Scale({ service }: ServiceProps): VNode {
       <button
         type="button"
         aria-label={`Fewer replicas of ${name}`}
-        onClick={() => (replicas > 1 ? step(replicas - 1) : ask(0))}
+        onClick={() => (replicas > 1 ? scaleTo(replicas - 1) : openScaleDialog(0))}
       >
         −
       </button>
-      <button type="button" aria-label={`${replicas}: set the replicas of ${name}`} onClick={() => ask(replicas)}>
+      <button
+        type="button"
+        aria-label={`${replicas}: set the replicas of ${name}`}
+        onClick={() => openScaleDialog(replicas)}
+      >
         {replicas}
       </button>
       <button
         type="button"
         aria-label={`More replicas of ${name}`}
-        onClick={() => (addsWriter ? ask : step)(replicas + 1)}
+        onClick={() => (addsWriter ? openScaleDialog : scaleTo)(replicas + 1)}
       >
         +
       </button>
@@ -108,7 +112,7 @@ export function UpdateActions({ service }: ServiceProps): VNode | null {
       {isUpdating(service) && (
         <Button
           icon={isPaused ? 'play' : 'pause'}
-          onClick={() => actNow(dashboard, service, isPaused ? 'resume' : 'pause')}
+          onClick={() => actOrNotify(dashboard, service, isPaused ? 'resume' : 'pause')}
         >
           {isPaused ? 'Resume' : 'Pause'}
         </Button>

@@ -75,7 +75,7 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
     const all: readonly (Secret & { readonly Name?: string })[] = await request(
       session,
       'GET',
-      ofStack(`/${kind}s`, name),
+      withStackFilter(`/${kind}s`, name),
     )
     return all.map(({ Name, Spec }) => `${kind} ${Name ?? Spec?.Name}`)
   }
@@ -122,13 +122,13 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
 /** Throws while a job of the stack runs, because a deployment could interrupt a migration. The CLI waits instead. */
 export async function refuseDuringMigration(session: Session, stack: string): Promise<void> {
   const [services, tasks] = await Promise.all([
-    request(session, 'GET', ofStack('/services', stack)),
-    request(session, 'GET', ofStack('/tasks', stack)),
+    request(session, 'GET', withStackFilter('/services', stack)),
+    request(session, 'GET', withStackFilter('/tasks', stack)),
   ])
   const running = runningJobs(services, tasks)
   if (running.length > 0) throw new Error(`The job ${running.join(', ')} is running. Try again when it has ended.`)
 }
 
-function ofStack<List extends string>(list: List, stack: string): `${List}?${string}` {
+function withStackFilter<List extends string>(list: List, stack: string): `${List}?${string}` {
   return `${list}?filters=${encodeURIComponent(JSON.stringify({ label: [`${STACK_LABEL}=${stack}`] }))}`
 }

@@ -9,21 +9,21 @@ function connect(terminal: Terminal, session: Session, taskId: string): void {
   const path = `/shoal/tasks/${encodeURIComponent(taskId)}/terminal?cols=${terminal.cols}&rows=${terminal.rows}`
   const socket = openSocket(session, path)
   socket.binaryType = 'arraybuffer'
-  let end = 'no connection: the task may have ended, or a proxy on the way does not pass WebSockets'
+  let closeReason = 'no connection: the task may have ended, or a proxy on the way does not pass WebSockets'
   const send = (data: string | Uint8Array<ArrayBuffer>): void => {
     if (socket.readyState === WebSocket.OPEN) socket.send(data)
   }
   const resize = (): void => send(JSON.stringify({ resize: [terminal.cols, terminal.rows] } satisfies TerminalRequest))
   socket.onopen = () => {
-    end = 'the connection was closed'
+    closeReason = 'the connection was closed'
     resize()
   }
   socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
     if (typeof data !== 'string') return terminal.write(new Uint8Array(data))
     const message = JSON.parse(data) as TerminalMessage
-    end = 'exit' in message ? `the shell ended with status ${message.exit}` : message.error
+    closeReason = 'exit' in message ? `the shell ended with status ${message.exit}` : message.error
   }
-  socket.onclose = () => terminal.write(`\r\n[${end}]\r\n`)
+  socket.onclose = () => terminal.write(`\r\n[${closeReason}]\r\n`)
   terminal.onData(text => send(new TextEncoder().encode(text)))
   terminal.onBinary(text => send(Uint8Array.from(text, character => character.charCodeAt(0))))
   terminal.onResize(resize)

@@ -93,10 +93,10 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
   const { nowMs, troubleGroups } = useDashboard()
   const { title, isSevere, figure, reason, troubles, summary } = group
   // The managers list a lost node in place of the services that wait for it.
-  const ofNode = troubleGroups.find(
+  const lostNodeGroup = troubleGroups.find(
     other => other.class === 'node-down' && other.troubles[0]?.Subject.ID === summary?.health.lostNodeId,
   )
-  const explained = troubles.length > 0 ? troubles : (ofNode?.troubles ?? [])
+  const explained = troubles.length > 0 ? troubles : (lostNodeGroup?.troubles ?? [])
   const dated = explained.find(({ IsEvent }) => !IsEvent) ?? (figure === '' ? explained[0] : undefined)
   const age = dated && `${duration(nowMs - Date.parse(dated.Since))}${dated.IsEvent ? ' ago' : ''}`
   const note = (
@@ -129,11 +129,13 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
 }
 
 /** The troubles of one service, node or volume, for its own page. */
-export function OwnTroubles({ id }: { readonly id: string }): VNode {
-  const own = useDashboard().troubleGroups.filter(({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id)
+export function SubjectTroubles({ id }: { readonly id: string }): VNode {
+  const groups = useDashboard().troubleGroups.filter(
+    ({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id,
+  )
   return (
     <TroubleLines
-      lines={own.map(group => (
+      lines={groups.map(group => (
         <TroubleDetails key={group.key} group={group} isOnOwnPage />
       ))}
     />

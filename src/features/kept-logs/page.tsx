@@ -4,12 +4,12 @@ import { levelOf, withoutEscapes } from '../../dashboard/model/log-lines.ts'
 import {
   FOUND_MAX,
   logFileText,
-  readFound,
+  parseSearchResult,
   readSearch,
   SEARCH_PERIODS,
   searchPath,
   sourceOf,
-  type Found,
+  type SearchResult,
   type LogSearch,
 } from '../../dashboard/model/log-search.ts'
 import { counted, dayAndTime, sentence } from '../../dashboard/model/format.ts'
@@ -22,7 +22,7 @@ import { SEARCH_TAIL_MAX, type FoundLine } from './model.ts'
 
 const PERIODS = Object.keys(SEARCH_PERIODS) as LogSearch['period'][]
 
-type Result = { readonly found?: Found; readonly error?: string }
+type Result = { readonly found?: SearchResult; readonly error?: string }
 
 /** The log search view, which also covers removed services. The query is kept in the URL, so that it can be shared. */
 export function SearchView(): VNode {
@@ -114,7 +114,7 @@ function DownloadLogs({ search }: { readonly search: LogSearch }): VNode {
   const [isBusy, setBusy] = useState(false)
   const save = async (): Promise<void> => {
     const path = searchPath(search, feed.nowMs(), SEARCH_TAIL_MAX)
-    const { lines, warnings } = readFound(await requestText(session, path))
+    const { lines, warnings } = parseSearchResult(await requestText(session, path))
     download(`${search.name}.log`, logFileText(lines))
     const saved = `downloaded ${lines.length < SEARCH_TAIL_MAX ? '' : 'the last '}${counted(lines.length, 'line')}`
     showNotice([saved, ...warnings].join('; '), warnings.length > 0)
@@ -139,7 +139,7 @@ function useSearchResult(search: LogSearch, round: number): Result {
     const controller = new AbortController()
     const show = (next: Result): void => void (controller.signal.aborted || setResult(next))
     requestText(session, searchPath(search, feed.nowMs()), controller.signal)
-      .then(answer => show({ found: readFound(answer) }))
+      .then(answer => show({ found: parseSearchResult(answer) }))
       .catch((error: Error) => show({ error: error.message }))
     return () => controller.abort()
   }, [JSON.stringify(search), round])

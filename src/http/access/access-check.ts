@@ -30,7 +30,7 @@ export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): Acce
       throw refusal(call, what, needed)
     }
     if (rule.role === 'anyone' || (role === 'deployer' && rule.isScoped === true))
-      return recorded(call, rule, handle, rule.action === undefined || isPlan(call) ? recordRefusal : record)
+      return runAndRecord(call, rule, handle, rule.action === undefined || isPlan(call) ? recordRefusal : record)
     if (role === undefined) return refuse(call.route, rule.role)
     if (role === 'deployer' || ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
       // The docker CLI tries the next kind of object after an error with the words "not supported".
@@ -45,11 +45,11 @@ export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): Acce
       const { view } = rule
       return view === undefined ? reply : Promise.resolve(reply).then(async whole => applyView(whole, view))
     }
-    return rule.action === undefined || isPlan(call) ? answer() : recorded(call, rule, answer, record)
+    return rule.action === undefined || isPlan(call) ? answer() : runAndRecord(call, rule, answer, record)
   }
 }
 
-async function recorded(
+async function runAndRecord(
   call: Call,
   rule: RouteRule,
   answer: () => Promise<Reply> | Reply,

@@ -60,17 +60,17 @@ export function deployerControl(control: ControlBackend, scope: StackScope): Con
 
 function visibilityOf(scope: StackScope): Visibility {
   type Labelled = { readonly spec?: { readonly annotations?: Annotations } }
-  const own = <T extends Labelled>(object: T): T | undefined =>
+  const ifInScope = <T extends Labelled>(object: T): T | undefined =>
     isInScope(scope, stackOf(object.spec?.annotations)) ? object : undefined
-  const usable = <T extends Labelled>(object: T): T | undefined =>
-    overlaps(scope, scopeIn(object.spec?.annotations, SHARED_WITH)) ? object : own(object)
+  const ifInScopeOrShared = <T extends Labelled>(object: T): T | undefined =>
+    overlaps(scope, scopeIn(object.spec?.annotations, SHARED_WITH)) ? object : ifInScope(object)
   return {
-    service: own,
+    service: ifInScope,
     task: task => (isInScope(scope, stackOf(task.serviceAnnotations)) ? task : undefined),
     stack: stack => (isInScope(scope, stack.id) ? stack : undefined),
-    network: usable,
-    secret: usable,
-    config: usable,
+    network: ifInScopeOrShared,
+    secret: ifInScopeOrShared,
+    config: ifInScopeOrShared,
     node: minimalNode,
   }
 }

@@ -33,7 +33,7 @@ export interface DeployerDeps {
 /** Sends deployers' requests for cluster objects to separate handlers, which can reach only the restricted backend. */
 export function withDeployerRoutes(routes: readonly Route[], deps: DeployerDeps): readonly Route[] {
   const nameOf = ({ method, path }: Route): string => `${method} ${path}`
-  const confined = new Set(routesOver(deps).map(nameOf))
+  const confined = new Set(clusterRoutesWith(deps).map(nameOf))
   return routes.map(route => {
     const name = nameOf(route)
     const narrow = NARROWED[name]
@@ -41,7 +41,7 @@ export function withDeployerRoutes(routes: readonly Route[], deps: DeployerDeps)
     const ofDeployer = (request: ApiRequest, scope: StackScope): ReturnType<Handler> => {
       const control = deployerControl(deps.control, scope)
       if (narrow !== undefined) return narrow(request, route.handler, control)
-      return (routesOver({ ...deps, control }).find(each => nameOf(each) === name) as Route).handler(request)
+      return (clusterRoutesWith({ ...deps, control }).find(each => nameOf(each) === name) as Route).handler(request)
     }
     const handler: Handler = request => {
       const scope = scopeOf(request)
@@ -51,7 +51,7 @@ export function withDeployerRoutes(routes: readonly Route[], deps: DeployerDeps)
   })
 }
 
-function routesOver({ control, clock, random }: DeployerDeps): readonly Route[] {
+function clusterRoutesWith({ control, clock, random }: DeployerDeps): readonly Route[] {
   const logged = new LoggedTasks(control, clock)
   return [
     ...serviceRoutes(control, NO_NETWORKS, random),

@@ -7,7 +7,7 @@ export type View = (value: unknown) => unknown
 type Fields = Readonly<Record<string, unknown>>
 
 /** Labels that Docker's clients set and need. Others may hold credentials, such as those of basic authentication. */
-const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
+const VISIBLE_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
 const EVENT_ATTRIBUTE = new RegExp(
   '^(name|image|type|container|driver|exitCode|signal|execID|node\\.(id|name)|' +
     '(replicas|updatestate|state|availability|role|image)\\.(old|new))$',
@@ -36,7 +36,7 @@ function each(view: View): View {
   return value => (Array.isArray(value) ? value.map(item => view(item)) : undefined)
 }
 
-const Labels = keysLike(OWN_LABEL)
+const Labels = keysLike(VISIBLE_LABEL)
 const META = 'ID Version CreatedAt UpdatedAt'
 const TASK_SPEC = keep('Resources RestartPolicy Placement ForceUpdate Runtime', {
   ContainerSpec: keep('Image TTY Secrets Configs', { Labels }),
@@ -52,7 +52,7 @@ export const TASK = keep(`${META} Name ServiceID Slot NodeID Status DesiredState
   Spec: TASK_SPEC,
 })
 export const NODE = keep(`${META} Spec Description Status ManagerStatus`)
-export const NAMED = keep(META, { Spec: keep('Name', { Labels }) })
+export const SECRET_OR_CONFIG = keep(META, { Spec: keep('Name', { Labels }) })
 export const NETWORK = keep('Name Id Created Scope Driver EnableIPv4 EnableIPv6 Internal Attachable Ingress', {
   Labels,
   IPAM: keep('Driver Config'),
@@ -108,7 +108,7 @@ const withoutCommand: View = action => (typeof action === 'string' ? action.repl
 const EVENT = keep('Type scope time timeNano id from', {
   Action: withoutCommand,
   status: withoutCommand,
-  Actor: keep('ID', { Attributes: keysLike(EVENT_ATTRIBUTE, OWN_LABEL) }),
+  Actor: keep('ID', { Attributes: keysLike(EVENT_ATTRIBUTE, VISIBLE_LABEL) }),
 })
 
 const EVENT_TYPES = new Set<unknown>(['container', 'service', 'node', 'network', 'secret', 'config', 'daemon'])
@@ -137,7 +137,7 @@ export function hiddenFilter(query: Query): string | undefined {
   for (const [name, values] of Object.entries(parseFilters(query.text('filters'))))
     for (const value of values) {
       const [key = ''] = value.split('=', 1)
-      if ((name === 'label' || name === 'label!') && !OWN_LABEL.test(key)) return `${name}=${key}`
+      if ((name === 'label' || name === 'label!') && !VISIBLE_LABEL.test(key)) return `${name}=${key}`
       if (name === 'annotation' || name === 'volume') return name
       if (name === 'event' && /^exec_\w+:/.test(value)) return 'event with a command'
     }

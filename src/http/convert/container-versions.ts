@@ -62,13 +62,13 @@ function withoutStrayOptions(mount: Mount): Mount {
 export function withLegacyAliases(container: ContainerInspectResponse, version: ApiVersion): ContainerInspectResponse {
   const networks = container.NetworkSettings?.Networks
   if (isAtLeast(version, 45) || networks == null) return container
-  const own = [(container.Id ?? '').slice(0, SHORT_ID_LENGTH), container.Config?.Hostname ?? '']
-  const withOwn = (endpoint: EndpointSettings): EndpointSettings => ({
+  const legacyAliases = [(container.Id ?? '').slice(0, SHORT_ID_LENGTH), container.Config?.Hostname ?? '']
+  const withAliases = (endpoint: EndpointSettings): EndpointSettings => ({
     ...endpoint,
-    Aliases: [...new Set([...(endpoint.Aliases ?? []), ...own])].filter(alias => alias !== ''),
+    Aliases: [...new Set([...(endpoint.Aliases ?? []), ...legacyAliases])].filter(alias => alias !== ''),
   })
   const Networks: Record<string, EndpointSettings> = Object.fromEntries(
-    Object.entries(networks).map(([name, each]) => [name, PREDEFINED.includes(name) ? each : withOwn(each)]),
+    Object.entries(networks).map(([name, each]) => [name, PREDEFINED.includes(name) ? each : withAliases(each)]),
   )
   return { ...container, NetworkSettings: { ...container.NetworkSettings, Networks } }
 }

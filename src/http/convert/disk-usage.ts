@@ -44,7 +44,7 @@ export function cacheUsage(records: readonly BuildCacheRecord[]): Usage<BuildCac
 
 function usageOf<T>(items: readonly T[], count: (item: T) => Counted): Usage<T> {
   const counted = items.map(count)
-  const bytesOf = (some: readonly Counted[]): number => some.reduce((sum, { bytes }) => sum + bytes, 0)
+  const bytesOf = (entries: readonly Counted[]): number => entries.reduce((sum, { bytes }) => sum + bytes, 0)
   return {
     ActiveCount: counted.filter(({ isActive }) => isActive).length,
     TotalCount: items.length,

@@ -18,7 +18,7 @@ export function fieldChanges(before: unknown, after: unknown, path = ''): readon
 
 function entriesChanges(before: Entries, after: Entries, path: string): readonly StackFieldChange[] {
   return [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap(key =>
-    fieldChanges(before[key], after[key], below(path, key)),
+    fieldChanges(before[key], after[key], childPath(path, key)),
   )
 }
 
@@ -45,7 +45,7 @@ function change(path: string, before: unknown, after: unknown): StackFieldChange
   return { Path: path, ...(isEmpty(before) ? {} : { Before: before }), ...(isEmpty(after) ? {} : { After: after }) }
 }
 
-function below(path: string, key: string): string {
+function childPath(path: string, key: string): string {
   const name = /^[\w-]+$/.test(key) ? key : JSON.stringify(key)
   return path === '' ? name : `${path}.${name}`
 }

@@ -27,13 +27,13 @@ export function networkPeersJson(
  */
 export function networkServicesJson(network: Network, { services, tasks, nodes }: ClusterObjects): object {
   const hosts = new Map(nodes.map(node => [node.id, hostAddress(node)]))
-  const on = tasks.flatMap(task => {
+  const servingOnNetwork = tasks.flatMap(task => {
     const attachment = task.networks.find(({ networkId }) => networkId === network.id)
     const address = attachment?.addresses[0] ?? attachment?.address6
     return address === undefined || !isTaskServing(task) || !isTaskDesired(task) ? [] : [{ task, address }]
   })
   const tasksOf = (serviceId: string): readonly object[] =>
-    on
+    servingOnNetwork
       .filter(({ task }) => task.serviceId === serviceId)
       .map(({ task, address }) => ({
         Name: task.spec?.attachment?.names[0] ?? task.annotations?.name ?? task.id,
@@ -41,9 +41,11 @@ export function networkServicesJson(network: Network, { services, tasks, nodes }
         EndpointIP: withoutMask(address),
         Info: { 'Host IP': hosts.get(task.nodeId) ?? '' },
       }))
-  const plain = tasksOf('')
+  const standaloneContainers = tasksOf('')
   return Object.fromEntries([
-    ...(plain.length === 0 ? [] : [['', { VIP: NO_ADDRESS, Ports: [], LocalLBIndex: 0, Tasks: plain }] as const]),
+    ...(standaloneContainers.length === 0
+      ? []
+      : [['', { VIP: NO_ADDRESS, Ports: [], LocalLBIndex: 0, Tasks: standaloneContainers }] as const]),
     ...services.flatMap(service => {
       const vip = service.endpoint?.virtualIps.find(({ networkId }) => networkId === network.id)
       const Tasks = tasksOf(service.id)

@@ -36,11 +36,11 @@ export function revisionDiff({ id, revisions }: Stack, from: number, to: number)
 }
 
 function changesBetween(before: StackRevision, after: StackRevision): readonly StackChangeJson[] {
-  const old = partsOf(before)
-  const all = partsOf(after)
-  const keys = new Set([...old.keys(), ...all.keys()])
+  const oldParts = partsOf(before)
+  const newParts = partsOf(after)
+  const keys = new Set([...oldParts.keys(), ...newParts.keys()])
   return [...keys].flatMap(key => {
-    const change = stackChangeToJson(changeOf(old.get(key), all.get(key)))
+    const change = stackChangeToJson(changeOf(oldParts.get(key), newParts.get(key)))
     return change.Action === 'update' && change.Fields.length === 0 ? [] : [change]
   })
 }

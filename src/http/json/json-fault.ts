@@ -1,5 +1,5 @@
 /** Single-character escapes in Go's quoted strings. */
-const NAMED: Readonly<Record<string, string>> = {
+const GO_ESCAPES: Readonly<Record<string, string>> = {
   '\u0007': '\\a',
   '\b': '\\b',
   '\f': '\\f',
@@ -131,7 +131,7 @@ function quoted(char: string): string {
   const byte = Buffer.from(char)[0] ?? 0
   const text = String.fromCharCode(byte)
   const hex = byte.toString(16).padStart(2, '0')
-  if (NAMED[text] !== undefined) return `'${NAMED[text]}'`
+  if (GO_ESCAPES[text] !== undefined) return `'${GO_ESCAPES[text]}'`
   if (byte < 0x20 || byte === 0x7f) return `'\\x${hex}'`
   return byte >= 0x80 && byte <= 0xa0 ? `'\\u00${hex}'` : `'${text}'`
 }

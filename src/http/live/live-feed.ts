@@ -76,8 +76,9 @@ export class PageQuota {
   /** Reserves a page. @returns the reservation, which disposal releases, or the reason for a refusal */
   take(role: Role, name: string): Disposable | string {
     const person = `${role} ${name}`
-    const own = this.#open.filter(each => each === person).length
-    if (role !== 'admin' && own >= PERSON_PAGES_MAX) return `you have ${own} pages open; close one of them`
+    const pagesOfPerson = this.#open.filter(each => each === person).length
+    if (role !== 'admin' && pagesOfPerson >= PERSON_PAGES_MAX)
+      return `you have ${pagesOfPerson} pages open; close one of them`
     if (this.#open.length >= TOTAL_MAX_BY_ROLE[role]) return `${this.#open.length} pages are open; close one of them`
     this.#open.push(person)
     return { [Symbol.dispose]: () => void this.#open.splice(this.#open.indexOf(person), 1) }

@@ -10,7 +10,7 @@ export class RowSender implements Watcher {
   readonly #whole: () => string
   #queue: string[] = []
   #backlog = 0
-  #needsWhole = false
+  #needsAllRows = false
   #isSending = false
 
   constructor(socket: Pick<MessageSocket, 'send'>, whole: () => string) {
@@ -20,12 +20,12 @@ export class RowSender implements Watcher {
 
   reset(): void {
     this.clear()
-    this.#needsWhole = true
+    this.#needsAllRows = true
     void this.#drain()
   }
 
   change(message: string): void {
-    if (this.#needsWhole) return
+    if (this.#needsAllRows) return
     if (this.#isSending && this.#backlog + message.length > BACKLOG_MAX) return this.reset()
     this.#queue.push(message)
     this.#backlog += message.length
@@ -36,7 +36,7 @@ export class RowSender implements Watcher {
   clear(): void {
     this.#queue = []
     this.#backlog = 0
-    this.#needsWhole = false
+    this.#needsAllRows = false
   }
 
   async #drain(): Promise<void> {
@@ -47,8 +47,8 @@ export class RowSender implements Watcher {
   }
 
   #next(): string | undefined {
-    if (this.#needsWhole) {
-      this.#needsWhole = false
+    if (this.#needsAllRows) {
+      this.#needsAllRows = false
       return this.#whole()
     }
     const message = this.#queue.shift()

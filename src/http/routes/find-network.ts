@@ -25,17 +25,24 @@ export type FoundNetwork =
  * @throws ShoalError `no-such-network` (not-found), `ambiguous-reference` (invalid-argument)
  */
 export async function findNetwork(sources: NetworkSources, ref: string, signal: AbortSignal): Promise<FoundNetwork> {
-  const inSwarm = sources.swarm === undefined ? UNASKED : await attempt(sources.swarm.get('network', ref, signal))
-  const onHost = await attempt(sources.host(ref))
-  const own = isRemoved(onHost.found, inSwarm) ? undefined : onHost.found
+  const swarmLookup =
+    sources.swarm === undefined ? SKIPPED_LOOKUP : await attempt(sources.swarm.get('network', ref, signal))
+  const hostLookup = await attempt(sources.host(ref))
+  const own = isRemoved(hostLookup.found, swarmLookup) ? undefined : hostLookup.found
   const chosen = closestTo('network', ref, [
-    ...(inSwarm.found === undefined
+    ...(swarmLookup.found === undefined
       ? []
-      : [{ id: inSwarm.found.id, name: inSwarm.found.spec?.annotations?.name ?? '', shared: inSwarm.found }]),
+      : [
+          {
+            id: swarmLookup.found.id,
+            name: swarmLookup.found.spec?.annotations?.name ?? '',
+            shared: swarmLookup.found,
+          },
+        ]),
     ...(own === undefined ? [] : [{ id: own.Id ?? '', name: own.Name ?? '', shared: undefined }]),
   ])
   const isExact = chosen !== undefined && (chosen.id === ref || chosen.name === ref)
-  const ambiguous = [inSwarm, onHost].find(({ failure }) => failure?.code === 'ambiguous-reference')?.failure
+  const ambiguous = [swarmLookup, hostLookup].find(({ failure }) => failure?.code === 'ambiguous-reference')?.failure
   if (!isExact && ambiguous !== undefined) throw ambiguous
   if (chosen?.shared !== undefined)
     return { shared: chosen.shared, own: own?.Id === chosen.id ? own : (await attempt(sources.host(chosen.id))).found }
@@ -48,7 +55,7 @@ interface Attempt<T> {
   /** Why the lookup failed: not found, ambiguous, or no manager available. */
   readonly failure?: ShoalError
 }
-const UNASKED: Attempt<never> = {}
+const SKIPPED_LOOKUP: Attempt<never> = {}
 
 async function attempt<T>(call: Promise<T>): Promise<Attempt<T>> {
   try {

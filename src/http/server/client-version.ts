@@ -21,6 +21,6 @@ export function clientVersion(inPath: ApiVersion | undefined, headers: IncomingH
   const [, major, minor] = /^(\d{1,4})\.(\d{1,4})$/.exec(String(headers[ASKED_VERSION_HEADER] ?? '')) ?? []
   const asked = major === undefined ? inPath : { major: Number(major), minor: Number(minor) }
   const version = olderOf(asked ?? API_VERSION_MAX, API_VERSION_MAX)
-  const isUnaware = asked === undefined || TAKES_ANY_VERSION.test(headers['user-agent'] ?? '')
-  return { version, writtenFor: isUnaware ? olderOf(version, UNVERSIONED_MAX) : version }
+  const mayReadRemovedFields = asked === undefined || TAKES_ANY_VERSION.test(headers['user-agent'] ?? '')
+  return { version, writtenFor: mayReadRemovedFields ? olderOf(version, UNVERSIONED_MAX) : version }
 }

@@ -112,9 +112,9 @@ export class ChunkPosition {
    */
   bodyFrom(contents: Buffer): Buffer | undefined {
     if (this.#isEnding || contents.length === 0) return undefined
-    const open = this.#line === undefined
-    const size = contents.length + (open ? Math.max(this.#left - 2, 0) : 0)
-    const after = open ? ([undefined, '\r'][2 - this.#left] ?? '') : `\r\n${this.#line}`
+    const isInsideChunk = this.#line === undefined
+    const size = contents.length + (isInsideChunk ? Math.max(this.#left - 2, 0) : 0)
+    const after = isInsideChunk ? ([undefined, '\r'][2 - this.#left] ?? '') : `\r\n${this.#line}`
     return Buffer.concat([Buffer.from(`${size.toString(16)}\r\n`), contents, Buffer.from(after, 'latin1')])
   }
 }

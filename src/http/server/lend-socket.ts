@@ -99,11 +99,15 @@ async function untilFlushed(stream: Duplex, socket: Socket, clock: Clock): Promi
  * Sends a stream as the body of a response whose headers are flushed. Where it can, the process that makes the stream
  * writes to the client's connection itself.
  */
-export async function sendBody(stream: Readable, response: ServerResponse, gone: () => AbortSignal): Promise<void> {
+export async function sendBody(
+  stream: Readable,
+  response: ServerResponse,
+  disconnectSignal: () => AbortSignal,
+): Promise<void> {
   const { socket } = response
   const isIdle = socket !== null && !socket.destroyed && response.writableLength === 0
   const fd = isIdle && response.chunkedEncoding && response.req.method !== 'HEAD' ? descriptorOf(socket) : undefined
-  const sending = fd !== undefined && sendsChunks(stream) ? stream.sendChunks(fd, gone()) : undefined
+  const sending = fd !== undefined && sendsChunks(stream) ? stream.sendChunks(fd, disconnectSignal()) : undefined
   // pipeline() destroys the source when the client disconnects, which ends the following of a log.
   if (sending === undefined) return pipeline(stream, response)
   try {

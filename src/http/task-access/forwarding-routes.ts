@@ -16,7 +16,7 @@ import { forwardRequest, type Forwarded, type ForwardedRequest } from '../server
 import type { Headers, Reply } from '../server/reply.ts'
 import type { Route } from '../server/route.ts'
 import type { TaskAccessBackend } from './task-access-backend.ts'
-import { isForTasks, splitExecId } from './task-routes.ts'
+import { isForwardable, splitExecId } from './task-routes.ts'
 import { errorFormatFor, withErrorAtEnd, type NodeConnection } from './output-error.ts'
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' }
@@ -30,7 +30,7 @@ const WEB_SOCKET = '/containers/{id}/attach/ws'
  */
 export function forwardingRoutes(routes: readonly Route[], taskAccess: TaskAccessBackend): readonly Route[] {
   return routes.map(route =>
-    isForTasks(route) ? { ...route, handler: request => handleOrForward(route, request, taskAccess) } : route,
+    isForwardable(route) ? { ...route, handler: request => handleOrForward(route, request, taskAccess) } : route,
   )
 }
 
@@ -101,14 +101,14 @@ async function requestFor(route: Route, request: ApiRequest, id: string): Promis
     }
     return { ...common, headers, body: JSON.stringify(options) }
   }
-  const names = ['content-type', 'content-length'].flatMap(name => {
+  const contentHeaders = ['content-type', 'content-length'].flatMap(name => {
     const value = request.header(name)
     return value === undefined ? [] : [[name, value] as const]
   })
   const hasBody = route.method !== 'GET' && route.method !== 'HEAD'
   return {
     ...common,
-    headers: { ...versionHeaders, ...Object.fromEntries(names) },
+    headers: { ...versionHeaders, ...Object.fromEntries(contentHeaders) },
     body: hasBody ? request.body : undefined,
   }
 }

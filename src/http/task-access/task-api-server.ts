@@ -18,7 +18,7 @@ import { Router } from '../server/router.ts'
 import { ReplySender } from '../server/send-reply.ts'
 import { WebSocketUpgrader } from '../server/websocket.ts'
 import { nodeTerminalRoute } from '../terminal/terminal-routes.ts'
-import { execIdWithNode, isForTasks, splitExecId } from './task-routes.ts'
+import { execIdWithNode, isForwardable, splitExecId } from './task-routes.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
@@ -50,7 +50,7 @@ export function createTaskApiServer({ containers, execs, events, logger, clock, 
   ]
   return new HttpServer({
     router: new Router([
-      ...routes.filter(isForTasks).map(route => guarded(route, { ...parts, execs })),
+      ...routes.filter(isForwardable).map(route => guarded(route, { ...parts, execs })),
       guarded(nodeTerminalRoute({ containers, execs, clock }), { ...parts, execs }),
       ...(parts.audit === undefined ? [] : auditRoutes(parts.audit)),
       ...taskEventRoutes({ events, guard: parts.guard, clock }),
@@ -70,7 +70,7 @@ function guarded(
   { guard, isOfTask, execs }: Pick<TaskApiDeps, 'guard' | 'isOfTask' | 'execs'>,
 ): Route {
   const containerIdOf = async ({ params: { id = '' } }: ApiRequest): Promise<unknown> =>
-    route.path.startsWith('/exec/') ? (await execs.inspect(ownId(id)))['ContainerID'] : id
+    route.path.startsWith('/exec/') ? (await execs.inspect(localExecId(id)))['ContainerID'] : id
   return {
     ...route,
     handler: async request => {
@@ -108,12 +108,12 @@ async function* filtered<T>(values: AsyncIterable<T>, isWanted: (value: T) => bo
 function withNodeInIds(execs: ExecsBackend, nodeId: string): ExecsBackend {
   return {
     create: async (ref, config) => ({ Id: execIdWithNode((await execs.create(ref, config)).Id, nodeId) }),
-    start: async (id, options) => execs.start(ownId(id), options),
-    inspect: async id => ({ ...(await execs.inspect(ownId(id))), ID: id }),
-    resize: async (id, size) => execs.resize(ownId(id), size),
+    start: async (id, options) => execs.start(localExecId(id), options),
+    inspect: async id => ({ ...(await execs.inspect(localExecId(id))), ID: id }),
+    resize: async (id, size) => execs.resize(localExecId(id), size),
   }
 }
 
-function ownId(id: string): string {
+function localExecId(id: string): string {
   return splitExecId(id)?.id ?? id
 }

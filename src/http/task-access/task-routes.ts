@@ -6,7 +6,7 @@ const LOCAL_ONLY = ['/containers/{id}/rename']
 const ID_LENGTH = 64
 
 /** Whether a route can be forwarded to the node of a task's container: all routes for a single container. */
-export function isForTasks({ path }: Route): boolean {
+export function isForwardable({ path }: Route): boolean {
   return /^\/(containers|exec)\/\{id\}/.test(path) && !LOCAL_ONLY.includes(path)
 }
 

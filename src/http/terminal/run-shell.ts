@@ -102,8 +102,8 @@ function inputStalled(): ShoalError {
 /** @throws ShoalError `no-shell` (failed-precondition) */
 async function findShell({ containers }: ShellDeps, containerId: string): Promise<string> {
   const { Config } = await containers.inspect(containerId, { size: false })
-  const own = Config?.Env?.findLast(entry => entry.startsWith('PATH='))?.slice('PATH='.length) ?? ''
-  const folders = new Set([...own.split(':').filter(folder => folder.startsWith('/')), ...USUAL_FOLDERS])
+  const containerPath = Config?.Env?.findLast(entry => entry.startsWith('PATH='))?.slice('PATH='.length) ?? ''
+  const folders = new Set([...containerPath.split(':').filter(folder => folder.startsWith('/')), ...USUAL_FOLDERS])
   for (const path of SHELLS.flatMap(name => [...folders].map(folder => `${folder}/${name}`)))
     if ((await containers.statPath?.(containerId, path).catch(() => undefined)) !== undefined) return path
   throw new ShoalError(

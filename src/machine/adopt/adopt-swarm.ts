@@ -84,8 +84,8 @@ async function measureDisks(
 ): Promise<ReadonlyMap<string, DiskState>> {
   const names = new Set(moves.filter(({ record }) => record?.phase !== 'adopted').flatMap(({ volumes }) => volumes))
   const disks = await inParallel(hosts, async host => {
-    const own = state.hosts.find(({ hostname }) => hostname === host.hostname)
-    return own === undefined ? [] : [[host.hostname, await measureDisk(host, own, names)] as const]
+    const hostState = state.hosts.find(({ hostname }) => hostname === host.hostname)
+    return hostState === undefined ? [] : [[host.hostname, await measureDisk(host, hostState, names)] as const]
   })
   return new Map(disks.flat())
 }

@@ -10,7 +10,7 @@ export type DockerSwarm = Omit<Clusters, 'shoal'>
 /**
  * Uses dockerd's own API version: it refuses newer ones, and leaves fields of a spec out of its answers to older ones.
  */
-export async function negotiate(host: AdoptHost): Promise<AdoptHost> {
+export async function negotiateApiVersion(host: AdoptHost): Promise<AdoptHost> {
   const { ApiVersion = '', Components } = await host.docker.withVersion('').get('/version')
   // Without dockerd, Docker's socket links to Shoal's. Refuse it, or Shoal's cluster could be dissolved by mistake.
   if (Components?.some(({ Name }) => Name === 'shoal-monitor') === true)
@@ -28,7 +28,7 @@ export async function swarmOf(api: ApiClient): Promise<SwarmInfo> {
 /** @throws ShoalError `adopt-refused` unless the hosts are exactly the nodes of one working swarm */
 export async function connectDocker(given: readonly AdoptHost[]): Promise<DockerSwarm> {
   const members = await inParallel(given, async each => {
-    const host = await negotiate(each).catch((error: unknown) => {
+    const host = await negotiateApiVersion(each).catch((error: unknown) => {
       if (hasCode(error, 'adopt-refused')) throw error
       throw refusal(`dockerd does not answer on ${each.hostname}; start it: ${messageOf(error)}`)
     })

@@ -2,7 +2,7 @@ import { withUnfinishedNote } from '../../base/unfinished.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost, AdoptDeps } from './adopt-host.ts'
 import type { Selection } from './adopt-swarm.ts'
-import { connectDocker, connectShoal, negotiate, swarmOf } from './connect.ts'
+import { connectDocker, connectShoal, negotiateApiVersion, swarmOf } from './connect.ts'
 import { hostnameOf } from './plan/placement.ts'
 import { planFinish } from './plan/plan-finish.ts'
 import { ifFound, inParallel, refusal } from './requests.ts'
@@ -25,7 +25,7 @@ export async function finishSwarm(
 ): Promise<void> {
   const shoal = await connectShoal(hosts)
   const marker = await ifFound(shoal.get(`/configs/${FINISHING}`))
-  const running = await inParallel(hosts, async host => negotiate(host).catch(() => undefined))
+  const running = await inParallel(hosts, async host => negotiateApiVersion(host).catch(() => undefined))
   if (marker === undefined) {
     if (running.every(host => host === undefined)) return deps.report('Nothing to finish: no dockerd runs.')
     await check(hosts, shoal, deps)

@@ -22,7 +22,7 @@ export async function moveToDocker(
   deps: AdoptDeps,
 ): Promise<void> {
   const { docker, hosts } = clusters
-  let record = await updateRecord(docker, move.record, await firstState(clusters, move))
+  let record = await updateRecord(docker, move.record, await initialReturnState(clusters, move))
   if (record.phase === 'returning') {
     deps.report('  stopping the services in Shoal')
     // A deployment to the wrong cluster may have started the services in Docker too.
@@ -42,7 +42,7 @@ export async function moveToDocker(
   deps.report(`${titleOf(move)} runs in Docker`)
 }
 
-async function firstState(
+async function initialReturnState(
   { shoal }: Clusters,
   move: Move & { readonly record: MoveRecord },
 ): Promise<Partial<MoveState>> {

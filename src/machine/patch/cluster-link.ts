@@ -49,9 +49,9 @@ export class ClusterLink implements AsyncDisposable {
 
   /** Disconnects, and tries this machine last among the managers from now on, because it is about to reboot. */
   async avoid({ Name }: KnownMachine): Promise<void> {
-    const isIt = (member: KnownMachine): number => Number(member.Name === Name)
+    const isAvoided = (member: KnownMachine): number => Number(member.Name === Name)
     const isWorker = (member: KnownMachine): number => Number(member.Role !== 'manager')
-    this.#members = this.#members.toSorted((a, b) => isWorker(a) - isWorker(b) || isIt(a) - isIt(b))
+    this.#members = this.#members.toSorted((a, b) => isWorker(a) - isWorker(b) || isAvoided(a) - isAvoided(b))
     await this[Symbol.asyncDispose]()
   }
 

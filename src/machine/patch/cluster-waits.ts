@@ -51,8 +51,8 @@ export async function findBlockers(api: ApiClient, ignored: readonly string[]): 
 /** The services not to wait for if an open trouble is ignored: its subject, and all that already lack tasks. */
 export async function findExcused(api: ApiClient, ignored: readonly string[]): Promise<WaitDeps['excused']> {
   const troubles = (await readTroubles(api)).Troubles.filter(each => !each.IsEvent && isIgnored(each, ignored))
-  const short = troubles.length === 0 ? [] : await underReplicatedServices(api)
-  return new Set([...troubles.map(({ Subject }) => Subject.ID), ...short.map(({ ID }) => ID)])
+  const underReplicated = troubles.length === 0 ? [] : await underReplicatedServices(api)
+  return new Set([...troubles.map(({ Subject }) => Subject.ID), ...underReplicated.map(({ ID }) => ID)])
 }
 
 export async function awaitNoBlockers(deps: WaitDeps): Promise<void> {
@@ -93,14 +93,14 @@ export async function awaitDrain(name: string, nodeId: string, deps: WaitDeps): 
     const left = tasks.filter(({ ServiceID, Status }) => ServiceID && !ENDED.includes(Status?.State ?? ''))
     return left.some(({ Status }) => Status?.State !== 'pending')
       ? 'it still has tasks'
-      : startingServices(api, deps.excused, true)
+      : describeStartingTask(api, deps.excused, true)
   })
   if (crashing !== '') throw machineProblem(`${name}: its drain was given up. ${crashing}`)
 }
 
 /** Waits until all desired tasks are running, except those of excused services. */
 export async function awaitServices(deps: WaitDeps): Promise<void> {
-  await waitUntilStable('the services', deps.timeoutMs, deps, api => startingServices(api, deps.excused, false))
+  await waitUntilStable('the services', deps.timeoutMs, deps, api => describeStartingTask(api, deps.excused, false))
 }
 
 /** Services, not jobs, with fewer tasks than they should run. */
@@ -112,13 +112,13 @@ async function underReplicatedServices(api: ApiClient): Promise<readonly Service
 }
 
 /** @param mayBePending tasks without a node are not waited for */
-async function startingServices(
+async function describeStartingTask(
   api: ApiClient,
   excused: ReadonlySet<string | undefined>,
   mayBePending: boolean,
 ): Promise<string | undefined> {
-  const short = (await underReplicatedServices(api)).filter(({ ID }) => !excused.has(ID))
-  for (const { ID = '', Spec } of short) {
+  const underReplicated = (await underReplicatedServices(api)).filter(({ ID }) => !excused.has(ID))
+  for (const { ID = '', Spec } of underReplicated) {
     const filters = JSON.stringify({ service: [ID], 'desired-state': ['ready', 'running'] })
     const task = (await api.get('/tasks', { filters })).find(
       ({ Status }) => Status?.State !== 'running' && !(mayBePending && Status?.State === 'pending' && Status.Err),
@@ -140,7 +140,7 @@ async function waitUntilStable(
   findUnmet: (api: ApiClient) => Promise<string | undefined>,
   polls = STABLE_POLLS,
 ): Promise<void> {
-  let [good, reason] = [0, 'it has not been so for long enough']
+  let [consecutivePasses, reason] = [0, 'it has not been so for long enough']
   let reportAtMs = clock.monotonicMs() + REPORT_MS
   const isSteady = async (): Promise<boolean> => {
     const found = await link.try(findUnmet).catch(messageOf)
@@ -149,8 +149,8 @@ async function waitUntilStable(
       report('', 'wait', `for ${what}: ${found.split('\n')[0]}`)
       reportAtMs = clock.monotonicMs() + REPORT_MS
     }
-    good = found === undefined ? good + 1 : 0
-    return good >= polls
+    consecutivePasses = found === undefined ? consecutivePasses + 1 : 0
+    return consecutivePasses >= polls
   }
   if (await poll(isSteady, { clock, signal, intervalMs: POLL_MS, timeoutMs })) return
   throw new ShoalError('deadline-exceeded', 'machine-timeout', `timed out waiting for ${what}: ${reason}`)

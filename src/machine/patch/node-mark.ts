@@ -31,11 +31,11 @@ export class NodeMark {
     const [mark, isResumed] = await link.until('the update of the node', async api => {
       const { Spec = {}, Version } = await api.get(`/nodes/${nodeId}`)
       const before = readPatchMark(Spec?.Labels)
-      const own: PatchMark = { availability: before?.availability ?? Spec?.Availability ?? 'active', sinceMs }
-      const Labels = { ...Spec?.Labels, [PATCH_LABEL]: patchLabel(own) }
+      const newMark: PatchMark = { availability: before?.availability ?? Spec?.Availability ?? 'active', sinceMs }
+      const Labels = { ...Spec?.Labels, [PATCH_LABEL]: patchLabel(newMark) }
       const Availability = Spec?.Availability === 'drain' ? 'drain' : 'pause'
       await api.post(`/nodes/${nodeId}/update`, { ...Spec, Labels, Availability }, { version: Version?.Index ?? 0 })
-      return [own, before !== undefined] as const
+      return [newMark, before !== undefined] as const
     })
     const taken = new NodeMark(link, nodeId, mark)
     const other = (await link.get('/nodes')).find(node => node.ID !== nodeId && isMarked(node))
@@ -67,16 +67,16 @@ export class NodeMark {
     await this.#change('release')
   }
 
-  async #change(how: 'drain' | 'release' | undefined): Promise<void> {
-    let hasWritten = false
-    const lost = await this.#link.until('the update of the node', async api => {
+  async #change(action: 'drain' | 'release' | undefined): Promise<void> {
+    let triedRelease = false
+    const takenOverNodeName = await this.#link.until('the update of the node', async api => {
       const node = await api.get(`/nodes/${this.#nodeId}`)
       const { [PATCH_LABEL]: label, ...others } = node.Spec?.Labels ?? {}
       // If the label is gone after this call tried to release it, the release worked and only its response was lost.
-      if (label !== patchLabel(this.#mark)) return hasWritten && label === undefined ? '' : nameOfNode(node)
-      if (how === undefined) return ''
-      const change = how === 'drain' ? { Availability: how } : { Availability: this.availability, Labels: others }
-      hasWritten = how === 'release'
+      if (label !== patchLabel(this.#mark)) return triedRelease && label === undefined ? '' : nameOfNode(node)
+      if (action === undefined) return ''
+      const change = action === 'drain' ? { Availability: action } : { Availability: this.availability, Labels: others }
+      triedRelease = action === 'release'
       await api.post(
         `/nodes/${this.#nodeId}/update`,
         { ...node.Spec, ...change },
@@ -84,7 +84,8 @@ export class NodeMark {
       )
       return ''
     })
-    if (lost !== '' || how === 'release') this.#isHeld = false
-    if (lost !== '') throw machineProblem(`${lost}: another "shoal machine patch" has taken it over`)
+    if (takenOverNodeName !== '' || action === 'release') this.#isHeld = false
+    if (takenOverNodeName !== '')
+      throw machineProblem(`${takenOverNodeName}: another "shoal machine patch" has taken it over`)
   }
 }

@@ -16,26 +16,30 @@ export interface Outages {
 
 export async function findOutages(link: ClusterLink, nodeId: string): Promise<Outages> {
   const nodes = await link.get('/nodes')
-  const isAlone = !nodes.some(
+  const isOnlyActiveNode = !nodes.some(
     ({ ID, Spec, Status }) => ID !== nodeId && Spec?.Availability === 'active' && Status?.State === 'ready',
   )
   const services = new Map((await link.get('/services')).map(service => [service.ID, service]))
   const filters = JSON.stringify({ node: [nodeId], 'desired-state': ['running'] })
   const tasks = new Map((await link.get('/tasks', { filters })).map(task => [task.ServiceID, task]))
   const drained = nodes.filter(({ ID }) => ID === nodeId)
-  const stranded = isAlone ? [] : await link.until('a manager to answer', api => findStranded(api, nodeId, drained))
-  const [fixed, ending]: [string[], string[]] = [[], []]
+  const stranded = isOnlyActiveNode
+    ? []
+    : await link.until('a manager to answer', api => findStranded(api, nodeId, drained))
+  const [immovable, neverRestarted]: [string[], string[]] = [[], []]
   for (const [serviceId, task] of tasks) {
     const { Name = '' } = services.get(serviceId)?.Spec ?? {}
-    if (task.Spec?.RestartPolicy?.Condition === 'none') ending.push(Name)
-    else if (Name !== '' && (isAlone || stranded.includes(Name))) fixed.push(Name)
+    if (task.Spec?.RestartPolicy?.Condition === 'none') neverRestarted.push(Name)
+    else if (Name !== '' && (isOnlyActiveNode || stranded.includes(Name))) immovable.push(Name)
   }
   const notes = [
-    ...(fixed.length > 0 ? [`tasks of ${someNames(fixed)} stop, since no other node can run them`] : []),
-    ...(ending.length > 0 ? [`tasks of ${someNames(ending)} stop for good, since their restart policy is none`] : []),
+    ...(immovable.length > 0 ? [`tasks of ${someNames(immovable)} stop, since no other node can run them`] : []),
+    ...(neverRestarted.length > 0
+      ? [`tasks of ${someNames(neverRestarted)} stop for good, since their restart policy is none`]
+      : []),
     ...(await managerNotes(link, nodes, nodeId)),
   ]
-  return { isAlone, hasFixedTasks: fixed.length + ending.length > 0, notes }
+  return { isAlone: isOnlyActiveNode, hasFixedTasks: immovable.length + neverRestarted.length > 0, notes }
 }
 
 async function managerNotes(link: ClusterLink, nodes: readonly Node[], nodeId: string): Promise<readonly string[]> {

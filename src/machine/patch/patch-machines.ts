@@ -2,7 +2,7 @@ import type { Node } from '../../api/engine/swarm-json.ts'
 import { counted, someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { nameOfNode, NODE_LIMIT_MS } from '../cluster.ts'
 import { KnownMachines, type KnownMachine } from '../known-machines.ts'
-import { machineProblem, onAll, refuse, waitFor, type MachineDeps } from '../machine-deps.ts'
+import { machineProblem, onAll, throwIfProblems, waitFor, type MachineDeps } from '../machine-deps.ts'
 import { SshHost } from '../ssh/ssh-host.ts'
 import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { upgradeOrder } from '../upgrade-machines.ts'
@@ -54,7 +54,7 @@ export async function patchMachines(
 async function patchStandalone(machines: readonly KnownMachine[], options: PatchOptions, deps: MachineDeps) {
   const patches = await plan(machines, [], options, deps)
   const outages = patches.filter(willReboot).map(({ machine }): Outage => [machine, STANDALONE_OUTAGE])
-  if (await mayBegin(outages, options, deps)) for (const patch of patches) await patchAlone(patch, deps)
+  if (await confirmStart(outages, options, deps)) for (const patch of patches) await patchAlone(patch, deps)
   return patches.length > 0
 }
 
@@ -87,12 +87,12 @@ async function patchCluster(
   const outages: Outage[] = []
   for (const { machine } of patches.filter(willReboot))
     for (const note of (await findOutages(link, machine.NodeID ?? '')).notes) outages.push([machine, note])
-  if (await mayBegin(outages, options, deps)) await patchInTurn(patches, unfinished, deps)
+  if (await confirmStart(outages, options, deps)) await patchInTurn(patches, unfinished, deps)
   return patches.length > 0
 }
 
 function checkMembership(chosen: readonly KnownMachine[], nodes: readonly Node[], members: readonly KnownMachine[]) {
-  refuse([
+  throwIfProblems([
     ...chosen
       .filter(({ NodeID }) => !nodes.some(({ ID }) => ID === NodeID))
       .map(
@@ -134,8 +134,8 @@ async function plan(
 ): Promise<readonly Patch[]> {
   const patches = await onAll(machines, async (machine): Promise<Patch> => {
     const open = async (): Promise<SshHost> => SshHost.open(parseSshTarget(machine.SSH), deps)
-    const mayBoot = unfinished.includes(machine)
-    await using host = await (mayBoot ? waitFor(`${machine.Name} to boot`, NODE_LIMIT_MS, deps, open) : open())
+    const mayBeRebooting = unfinished.includes(machine)
+    await using host = await (mayBeRebooting ? waitFor(`${machine.Name} to boot`, NODE_LIMIT_MS, deps, open) : open())
     return { machine, reboot, confirm, ...(await listUpdates(host)) }
   })
   return patches.filter(patch => {
@@ -151,7 +151,7 @@ async function plan(
   })
 }
 
-async function mayBegin(outages: readonly Outage[], options: PatchOptions, deps: MachineDeps): Promise<boolean> {
+async function confirmStart(outages: readonly Outage[], options: PatchOptions, deps: MachineDeps): Promise<boolean> {
   for (const [{ Name }, note] of outages) deps.report(Name, 'outage', `during its reboot ${note}`)
   return !options.isDryRun && (outages.length === 0 || options.confirm())
 }

@@ -89,14 +89,14 @@ async function install(patch: Patch, outages: readonly string[], deps: MachineDe
     deps.report(machine.Name, 'update', `installing ${counted(packages.length, 'package')}`)
     rebootReason = await installUpdates(host)
   }
-  const isWanted = willReboot({ ...patch, rebootReason })
+  const wantsReboot = willReboot({ ...patch, rebootReason })
   // A package has asked for a reboot that the plan did not show.
-  const unconfirmed = isWanted && !willReboot(patch) ? outages : []
+  const unconfirmed = wantsReboot && !willReboot(patch) ? outages : []
   for (const note of unconfirmed) deps.report(machine.Name, 'outage', `it needs a reboot, during which ${note}`)
-  const isAgreed = isWanted && (unconfirmed.length === 0 || (await patch.confirm()))
-  if (!isAgreed && rebootReason !== undefined)
+  const shouldReboot = wantsReboot && (unconfirmed.length === 0 || (await patch.confirm()))
+  if (!shouldReboot && rebootReason !== undefined)
     deps.report(machine.Name, 'reboot', `left out, but needed for ${rebootReason}`)
-  return isAgreed
+  return shouldReboot
 }
 
 async function reboot(machine: KnownMachine, deps: MachineDeps): Promise<void> {

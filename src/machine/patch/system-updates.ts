@@ -8,7 +8,7 @@ import { TEXT as SYSTEM_UPDATES } from '../scripts/system-updates.sh.js'
  * Packages whose update takes effect only after a reboot. Debian's reboot-required file is not enough, because only
  * optional packages write it.
  */
-const CORE = new RegExp(
+const REBOOT_PACKAGES = new RegExp(
   '^(?:linux-image-.*|kernel[\\d.]*(?:-(?:rt|uek|64k))?(?:-core)?|linux-firmware|.*-microcode|microcode_ctl|' +
     'libc6|glibc|libssl\\d.*|openssl-libs|systemd|dbus(?:-daemon|-broker)?)$',
 )
@@ -31,11 +31,14 @@ export async function installUpdates(host: SshHost): Promise<string | undefined>
 }
 
 export function readUpdates(output: string): SystemUpdates {
-  const all = (key: string): readonly string[] =>
+  const valuesOf = (key: string): readonly string[] =>
     output
       .split('\n')
       .flatMap(line => (line.startsWith(`${key}=`) ? line.slice(key.length + 1).replace(/:.*/, '') : []))
-  const packages = [...new Set(all('update'))]
-  const reasons = [...[...packages, ...all('changed')].filter(name => CORE.test(name)), ...all('flag')]
+  const packages = [...new Set(valuesOf('update'))]
+  const reasons = [
+    ...[...packages, ...valuesOf('changed')].filter(name => REBOOT_PACKAGES.test(name)),
+    ...valuesOf('flag'),
+  ]
   return { packages, rebootReason: reasons.length === 0 ? undefined : someNames(reasons) }
 }

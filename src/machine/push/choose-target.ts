@@ -12,8 +12,8 @@ const CLUSTER_KEY = 'ShoalCluster'
  * @param to a context, or an address as for --host; undefined: the only context of a cluster
  * @throws ShoalError `no-target-cluster` (invalid-argument), `no-such-context`, `bad-host`
  */
-export async function chooseTarget(to: string | undefined, surroundings: ConnectionSettings): Promise<Endpoint> {
-  const { environment, connection = {} } = surroundings
+export async function chooseTarget(to: string | undefined, settings: ConnectionSettings): Promise<Endpoint> {
+  const { environment, connection = {} } = settings
   const { host: _host, context: _context, ...tls } = connection
   if (to?.includes('://') === true) return resolveEndpoint({ environment, connection: { ...tls, host: to } })
   if (to?.includes('@') === true) return resolveEndpoint({ environment, connection: { host: `ssh://${to}` } })

@@ -42,7 +42,7 @@ export async function sendLayers(
   pipeline(archive, parser).catch(() => undefined)
   for await (const entry of parser) {
     const { name, type, size = 0 } = entry.header
-    const named = posix.normalize(name).replace(/^blobs\/sha256\//, 'sha256:')
+    const digestFromName = posix.normalize(name).replace(/^blobs\/sha256\//, 'sha256:')
     const { head, content } = await peek(entry as AsyncIterable<Uint8Array>)
     if (type === 'file' && size <= JSON_BYTES_MAX && isJson(head)) {
       documentBytes += size
@@ -50,8 +50,8 @@ export async function sendLayers(
       const chunks: Uint8Array[] = []
       for await (const chunk of content) chunks.push(chunk)
       documents.push(Buffer.concat(chunks))
-    } else if (left.delete(named)) await send(named, content)
-    else if (type === 'file' && left.size > 0 && !layers.includes(named))
+    } else if (left.delete(digestFromName)) await send(digestFromName, content)
+    else if (type === 'file' && left.size > 0 && !layers.includes(digestFromName))
       await spool(decompressed(head, content), async (digest, read) => {
         if (left.delete(digest)) await send(digest, read())
       })

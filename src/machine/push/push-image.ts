@@ -47,8 +47,8 @@ export async function pushImage(reference: string, deps: PushDeps): Promise<Push
   const name = familiarKey(referenceKey(parsed))
   if (parsed.digest !== undefined)
     throw new ShoalError('invalid-argument', 'bad-usage', `cannot push ${reference} by its digest; give it a tag`)
-  const ofSource = { signal, isUnversioned: true }
-  const image = await source.json('GET', `/images/${name}/json`, ofSource)
+  const sourceOptions = { signal, isUnversioned: true }
+  const image = await source.json('GET', `/images/${name}/json`, sourceOptions)
   const layers = [...new Set(image.RootFS?.Layers ?? [])]
   const findMissing = async (Digests: readonly string[]): Promise<readonly string[]> =>
     (await requestImageApi(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
@@ -59,7 +59,7 @@ export async function pushImage(reference: string, deps: PushDeps): Promise<Push
   let sentBytes = 0
   if (missing.length > 0) {
     // By id, because the tag may move meanwhile.
-    const archive = await source.stream('GET', `/images/${encodeURIComponent(config)}/get`, ofSource)
+    const archive = await source.stream('GET', `/images/${encodeURIComponent(config)}/get`, sourceOptions)
     const send = async (digest: string, content: AsyncIterable<Uint8Array>): Promise<void> => {
       const bytes = await sendBlob(digest, content, deps)
       sentBytes += bytes
@@ -158,7 +158,7 @@ export async function waitForCopies(
   for (const startMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
     const { Managers = [], Size = 0 } =
       (await listImages(target, signal)).findLast(each => each.Digest === digest) ?? {}
-    const isLate = clock.monotonicMs() - startMs > COPY_BASE_MS + Size / COPY_BYTES_PER_MS
-    if (isLate || Managers.every(({ Ready, Stored }) => Stored || !Ready)) return Managers
+    const hasTimedOut = clock.monotonicMs() - startMs > COPY_BASE_MS + Size / COPY_BYTES_PER_MS
+    if (hasTimedOut || Managers.every(({ Ready, Stored }) => Stored || !Ready)) return Managers
   }
 }

@@ -63,9 +63,9 @@ test('a cloud-init file gets each package of the release with its checksum', asy
 })
 
 test('a build that is no release has no address, and takes no mirror', t => {
-  assert.equal(Release.own({ environment: {}, signal: t.signal }), undefined)
+  assert.equal(Release.forThisBuild({ environment: {}, signal: t.signal }), undefined)
   const environment = { SHOAL_RELEASE_URL: 'https://example.com' }
-  assert.throws(() => Release.own({ environment, signal: t.signal }), /has no key to check downloads/)
+  assert.throws(() => Release.forThisBuild({ environment, signal: t.signal }), /has no key to check downloads/)
 })
 
 test("a file's name tells its family and architecture", () => {

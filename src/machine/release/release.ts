@@ -9,7 +9,7 @@ import { machineProblem, type MachineDeps } from '../machine-deps.ts'
 import { RELEASE_SITE, type ReleaseKey, type ReleaseSite } from './release-site.ts'
 
 const FILE_BYTES_MAX = 256 * 2 ** 20
-const MIRROR = 'SHOAL_RELEASE_URL'
+const MIRROR_VARIABLE = 'SHOAL_RELEASE_URL'
 
 const RPM_CPUS: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' }
 
@@ -34,11 +34,13 @@ export class Release {
    * @returns undefined for a build that is no release
    * @throws ShoalError `machine-problems` if such a build is given a mirror
    */
-  static own({ environment, signal }: Pick<MachineDeps, 'environment' | 'signal'>): Release | undefined {
-    const mirror = variable(environment, MIRROR)?.replace(/\/+$/, '')
+  static forThisBuild({ environment, signal }: Pick<MachineDeps, 'environment' | 'signal'>): Release | undefined {
+    const mirror = variable(environment, MIRROR_VARIABLE)?.replace(/\/+$/, '')
     if (RELEASE_SITE !== undefined) return new Release({ ...RELEASE_SITE, url: mirror ?? RELEASE_SITE.url }, signal)
     if (mirror === undefined) return undefined
-    throw machineProblem(`${MIRROR} is set, but this build is no release and has no key to check downloads. Unset it`)
+    throw machineProblem(
+      `${MIRROR_VARIABLE} is set, but this build is no release and has no key to check downloads. Unset it`,
+    )
   }
 
   urlOf(name: string): string {
@@ -70,18 +72,18 @@ export class Release {
   async #get(name: string): Promise<Buffer> {
     const url = this.urlOf(name)
     try {
-      return await readFile(await fetchFile(url, this.#signal))
+      return await readBody(await fetchFile(url, this.#signal))
     } catch (error) {
       this.#signal.throwIfAborted()
       throw machineProblem(
         `cannot download ${url}: ${messageOf((error as Error).cause ?? error)}. ` +
-          `Name a mirror in ${MIRROR}, or the package itself`,
+          `Name a mirror in ${MIRROR_VARIABLE}, or the package itself`,
       )
     }
   }
 }
 
-async function readFile({ ok, status, body }: Response): Promise<Buffer> {
+async function readBody({ ok, status, body }: Response): Promise<Buffer> {
   if (!ok) {
     await body?.cancel()
     throw new Error(`HTTP ${status}`)

@@ -19,9 +19,9 @@ export async function clockOffset(
   { clock }: MachineDeps,
 ): Promise<{ readonly aheadMs: number; readonly errorMs: number }> {
   const beforeMs = clock.nowMs()
-  const there = readTime(await host.run(PRINT_TIME))
-  const wayMs = (clock.nowMs() - beforeMs) / 2
-  return { aheadMs: there.ms - beforeMs - wayMs, errorMs: wayMs + there.errorMs }
+  const hostTime = readTime(await host.run(PRINT_TIME))
+  const oneWayMs = (clock.nowMs() - beforeMs) / 2
+  return { aheadMs: hostTime.ms - beforeMs - oneWayMs, errorMs: oneWayMs + hostTime.errorMs }
 }
 
 /** Where `date` prints no nanoseconds, as that of BusyBox, the time is known to a second. */
@@ -35,7 +35,7 @@ export function readTime(printed: string): { readonly ms: number; readonly error
  * Returns a note on the host's clock skew, or an empty string if the clock is right.
  * @throws ShoalError `machine-problems`
  */
-export async function checkClock(host: SshHost, mayChange: boolean, deps: MachineDeps): Promise<string> {
+export async function checkClock(host: SshHost, mayStartTimeService: boolean, deps: MachineDeps): Promise<string> {
   const measure = async (): Promise<number> => {
     const { aheadMs, errorMs } = await clockOffset(host, deps)
     return Math.abs(aheadMs) - errorMs > SKEW_NOTICE_MS ? aheadMs : 0
@@ -43,7 +43,8 @@ export async function checkClock(host: SshHost, mayChange: boolean, deps: Machin
   let aheadMs = await measure()
   if (aheadMs === 0) return ''
   const note = `clock ${describeOffset(aheadMs)}`
-  const isStarted = mayChange && (await host.run('! timedatectl set-ntp true 2>/dev/null || echo yes')) === 'yes'
+  const isStarted =
+    mayStartTimeService && (await host.run('! timedatectl set-ntp true 2>/dev/null || echo yes')) === 'yes'
   const endMs = deps.clock.monotonicMs() + (isStarted ? SYNC_LIMIT_MS : 0)
   while (Math.abs(aheadMs) > SKEW_MAX_MS && deps.clock.monotonicMs() < endMs) {
     await deps.clock.sleep(SYNC_POLL_MS, deps.signal)

@@ -1,6 +1,6 @@
 import { poll } from '../../base/async/poll.ts'
 import { familyOf, parseIp, parseIpSubnet, subnetHas } from '../../base/ip-address.ts'
-import { machineProblem, refuse, type MachineDeps } from '../machine-deps.ts'
+import { machineProblem, throwIfProblems, type MachineDeps } from '../machine-deps.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts, type HostFacts } from './host-facts.ts'
 
@@ -38,7 +38,7 @@ export function chooseAddresses(hosts: readonly HostAddresses[], { subnet, manag
   const first = subnet === undefined ? ofFamily(family) : choose(address => isInSubnet(address, subnet))
   const others = subnet === undefined && manager === undefined ? [ofFamily(6)] : []
   const chosen = [first, ...others].find(found => !found.includes(undefined)) ?? first
-  refuse(
+  throwIfProblems(
     hosts.flatMap(({ name, addresses }, at) => {
       if (chosen[at] !== undefined) return []
       const has = `it has ${addresses.join(', ') || 'none'}`

@@ -2,7 +2,7 @@ import type { SwarmInfo } from '../../api/engine/engine-json.ts'
 import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
 import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, openManager } from '../cluster.ts'
 import type { KnownMachines } from '../known-machines.ts'
-import { machineProblem, refuse, waitFor, type MachineDeps } from '../machine-deps.ts'
+import { machineProblem, throwIfProblems, waitFor, type MachineDeps } from '../machine-deps.ts'
 import type { Logins, SshHost } from '../ssh/ssh-host.ts'
 
 /** The cluster that hosts are added to. */
@@ -23,20 +23,20 @@ export interface FindClusterDeps extends MachineDeps {
  */
 export async function findCluster(
   hosts: readonly { readonly host: SshHost; readonly membership: SwarmInfo | undefined }[],
-  asked: string | undefined,
+  requestedName: string | undefined,
   deps: FindClusterDeps,
 ): Promise<TargetCluster> {
   const { known, logins } = deps
   let manager = hosts.find(({ membership }) => membership?.ControlAvailable === true)?.host
   if (manager === undefined) {
-    const name = asked ?? onlyCluster(known)
+    const name = requestedName ?? onlyCluster(known)
     if (known.membersOf(name).length > 0) manager = logins.keep(await openManager(name, known.membersOf(name), deps))
   }
   const api = manager?.api()
   const read = async (): Promise<readonly [Swarm?, (readonly Node[])?]> =>
     api === undefined ? [] : [await api.get('/swarm'), await api.get('/nodes')]
   const [swarm, nodes = []] = await waitFor('a leader of the cluster', NODE_LIMIT_MS, deps, read)
-  refuse(
+  throwIfProblems(
     hosts.flatMap(({ host, membership }) =>
       membership === undefined || nodes.some(({ ID }) => ID === membership.NodeID)
         ? []
@@ -44,7 +44,7 @@ export async function findCluster(
           'cluster too, or run "shoal swarm leave --force" there',
     ),
   )
-  const name = asked ?? (swarm === undefined ? DEFAULT_CLUSTER_NAME : nameOfCluster(swarm, known))
+  const name = requestedName ?? (swarm === undefined ? DEFAULT_CLUSTER_NAME : nameOfCluster(swarm, known))
   checkClusterName(name, swarm?.ID, known)
   return manager === undefined || swarm === undefined ? { name } : { name, existing: { manager, swarm, nodes } }
 }

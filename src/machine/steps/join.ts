@@ -34,9 +34,9 @@ export async function settledMembership(host: SshHost, deps: MachineDeps): Promi
 }
 
 /** Hosts without a role become managers until the cluster has three. */
-export function assignRoles(asked: readonly (Role | undefined)[], managers: number): readonly Role[] {
-  let free = MANAGERS - managers - asked.filter(role => role === 'manager').length
-  return asked.map(role => role ?? (free-- > 0 ? 'manager' : 'worker'))
+export function assignRoles(requested: readonly (Role | undefined)[], managers: number): readonly Role[] {
+  let free = MANAGERS - managers - requested.filter(role => role === 'manager').length
+  return requested.map(role => role ?? (free-- > 0 ? 'manager' : 'worker'))
 }
 
 function addresses(address: string, port: number): object {

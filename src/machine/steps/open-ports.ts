@@ -1,5 +1,5 @@
 import { familyOf } from '../../base/ip-address.ts'
-import { onAll, refuse, type MachineDeps } from '../machine-deps.ts'
+import { onAll, throwIfProblems, type MachineDeps } from '../machine-deps.ts'
 import { TEXT as OPEN_FIREWALL } from '../scripts/open-firewall.sh.js'
 import { withArguments } from '../ssh/with-arguments.ts'
 import { describeBlocked, probePorts, type Peer, type Port } from './probe-ports.ts'
@@ -27,20 +27,20 @@ export function firewallPorts(cluster: Omit<ClusterPorts, 'isEncrypted'>): reado
 
 /**
  * Makes sure that the hosts reach each other.
- * @param mayOpen `--open-firewall`
+ * @param mayOpenFirewall `--open-firewall`
  * @throws ShoalError `machine-problems` with each closed port
  */
 export async function openPorts(
   peers: readonly Peer[],
   cluster: ClusterPorts,
-  mayOpen: boolean,
+  mayOpenFirewall: boolean,
   deps: MachineDeps,
 ): Promise<void> {
   if (peers.length < 2 || !peers.some(({ isNew }) => isNew)) return
   const ports = portsOf(cluster)
   let blocked = await probePorts(peers, ports)
   const closed = peers.filter(peer => blocked.some(({ to, isLocal }) => to === peer && isLocal))
-  if (mayOpen && closed.length > 0) {
+  if (mayOpenFirewall && closed.length > 0) {
     await onAll(closed, async peer => {
       const sources = new Set(blocked.flatMap(({ to, from, isLocal }) => (to === peer && isLocal ? from : [])))
       const all = firewallPorts(cluster)
@@ -52,7 +52,7 @@ export async function openPorts(
   }
   for (const peer of peers)
     if (peer.isNew && !blocked.some(({ to }) => to === peer)) deps.report(peer.host.hostname, 'ports', ports.join(', '))
-  refuse(blocked.map(each => describeBlocked(each, mayOpen)))
+  throwIfProblems(blocked.map(each => describeBlocked(each, mayOpenFirewall)))
 }
 
 export interface Opening {

@@ -10,7 +10,7 @@ import { runTool } from '../ssh/run-tool.ts'
 import { buildPackage, findBuildRoot, type BuildRequest } from './build-package.ts'
 import { TEXT as REPACK } from '../scripts/repack.sh.js'
 
-const INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} ${Version}', 'shoal']
+const QUERY_INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} ${Version}', 'shoal']
 
 /** The packages that hosts get, by family and architecture. */
 export class Packages implements Disposable {
@@ -25,7 +25,7 @@ export class Packages implements Disposable {
     this.#deps = deps
   }
 
-  get areNamed(): boolean {
+  get hasExplicitFiles(): boolean {
     return this.#files.length > 0
   }
 
@@ -40,7 +40,7 @@ export class Packages implements Disposable {
     const { architecture, family = 'apt' } = request.facts
     const root = this.#buildRoot(family)
     if (root === undefined || (await this.#findOnce(architecture, family)) !== undefined) return
-    const file = await buildPackage(request, { root, work: this.#ownFolder() }, this.#deps)
+    const file = await buildPackage(request, { root, work: this.#tempFolder() }, this.#deps)
     this.#found.set(packageName(family, architecture), Promise.resolve(file))
   }
 
@@ -64,32 +64,32 @@ export class Packages implements Disposable {
 
   /** Hosts with dnf cannot build: their systems lack the static OpenSSL that the monitor is linked with. */
   #buildRoot(family: Family): string | undefined {
-    return family === 'apt' && !this.areNamed ? findBuildRoot() : undefined
+    return family === 'apt' && !this.hasExplicitFiles ? findBuildRoot() : undefined
   }
 
   async #findOnce(architecture: string, family: Family): Promise<string | undefined> {
-    const usual = packageName(family, architecture)
-    let found = this.#found.get(usual)
-    if (found === undefined) this.#found.set(usual, (found = this.#find(architecture, family)))
+    const defaultName = packageName(family, architecture)
+    let found = this.#found.get(defaultName)
+    if (found === undefined) this.#found.set(defaultName, (found = this.#find(architecture, family)))
     return found
   }
 
   async #find(architecture: string, family: Family): Promise<string | undefined> {
     const named = this.#files.find(file => isPackageFor(basename(file), family, architecture))
     if (named !== undefined && !existsSync(named)) throw machineProblem(`--package: ${named} does not exist`)
-    return this.areNamed ? named : this.#findDefault(architecture, family)
+    return this.hasExplicitFiles ? named : this.#findDefault(architecture, family)
   }
 
   async #findDefault(architecture: string, family: Family): Promise<string | undefined> {
-    const usual = packageName(family, architecture)
-    if (existsSync(usual)) return resolve(usual)
-    const release = Release.own(this.#deps)
+    const defaultName = packageName(family, architecture)
+    if (existsSync(defaultName)) return resolve(defaultName)
+    const release = Release.forThisBuild(this.#deps)
     const installed = family === 'apt' ? await this.#installedVersion(architecture) : undefined
     const isLastResort = release === undefined && this.#buildRoot(family) === undefined
     if (installed === VERSION || (installed !== undefined && isLastResort)) return this.#repack()
-    const data = await release?.download(usual)
+    const data = await release?.download(defaultName)
     if (data === undefined) return undefined
-    const file = join(this.#ownFolder(), usual)
+    const file = join(this.#tempFolder(), defaultName)
     writeFileSync(file, data)
     return file
   }
@@ -98,8 +98,10 @@ export class Packages implements Disposable {
   async #installedVersion(architecture: string): Promise<string | undefined> {
     const { environment, signal } = this.#deps
     try {
-      const [status, own, version] = (await runProgram(INSTALLED, { environment, signal })).stdout.split(' ')
-      return status === 'installed' && own === architecture ? version : undefined
+      const [status, installedArchitecture, version] = (
+        await runProgram(QUERY_INSTALLED, { environment, signal })
+      ).stdout.split(' ')
+      return status === 'installed' && installedArchitecture === architecture ? version : undefined
     } catch (error) {
       if (isStartError(error)) return undefined
       throw error
@@ -107,12 +109,12 @@ export class Packages implements Disposable {
   }
 
   async #repack(): Promise<string> {
-    const { status, stderr } = await runTool(['sh', '-ec', REPACK, 'sh', this.#ownFolder()], this.#deps)
+    const { status, stderr } = await runTool(['sh', '-ec', REPACK, 'sh', this.#tempFolder()], this.#deps)
     if (status !== 0) throw machineProblem(`cannot pack the installed Shoal: ${stderr}\nName a file with --package`)
-    return join(this.#ownFolder(), 'shoal.deb')
+    return join(this.#tempFolder(), 'shoal.deb')
   }
 
-  #ownFolder(): string {
+  #tempFolder(): string {
     return (this.#folder ??= mkdtempSync(join(tmpdir(), 'shoal-package-')))
   }
 }

@@ -49,18 +49,18 @@ export interface BackgroundJoin {
  * refused, or leaves (D-961).
  */
 export class Joining implements AsyncDisposable {
-  readonly #own: OwnMembership
+  readonly #membership: OwnMembership
   #place: JoinPlace | undefined
   #problem = ''
   /** The manager has sent its root certificate. */
-  #isReached = false
+  #hasReachedManager = false
   #isAdmitted = false
   #background: BackgroundJoin | undefined
   #stop = new AbortController()
   #over: Promise<void> = Promise.resolve()
 
-  constructor(own: OwnMembership) {
-    this.#own = own
+  constructor(membership: OwnMembership) {
+    this.#membership = membership
   }
 
   /** The join in the background, if any. */
@@ -73,14 +73,14 @@ export class Joining implements AsyncDisposable {
    */
   async join(request: JoinRequest): Promise<void> {
     if (this.#background !== undefined) throw swarmStateError('member')
-    const joined = this.#own.change(() => this.#untilMember(request))
+    const joined = this.#membership.change(() => this.#untilMember(request))
     if (!(await this.#isLate(joined, JOIN_TIMEOUT_MS))) return
-    if (this.#isReached && !(await this.#isLate(joined, BUSY_TIMEOUT_MS))) return
+    if (this.#hasReachedManager && !(await this.#isLate(joined, BUSY_TIMEOUT_MS))) return
     // A host that was admitted waits for its session, and reports that itself.
     if (this.#isAdmitted || this.#place === undefined) return joined
     const problem = this.#problem || managerUnreachable(this.#place.through).message
     this.#background = { place: this.#place, problem, hasFailed: false }
-    this.#over = this.#end(joined)
+    this.#over = this.#finishInBackground(joined)
     throw swarmStateError('pending', `So far: ${problem}.`)
   }
 
@@ -94,7 +94,7 @@ export class Joining implements AsyncDisposable {
   async #isLate(joined: Promise<void>, limitMs: number): Promise<boolean> {
     let timer: Timer | undefined
     const late = new Promise<boolean>(resolve => {
-      timer = afterRunning(this.#own.parts.clock, limitMs, () => resolve(true))
+      timer = afterRunning(this.#membership.parts.clock, limitMs, () => resolve(true))
     })
     try {
       return await Promise.race([joined.then(() => false), late])
@@ -103,14 +103,14 @@ export class Joining implements AsyncDisposable {
     }
   }
 
-  async #end(joined: Promise<void>): Promise<void> {
-    const { logger } = this.#own.parts
+  async #finishInBackground(joined: Promise<void>): Promise<void> {
+    const { logger } = this.#membership.parts
     try {
       await joined
       logger.info('this host has joined the cluster')
     } catch (err) {
       if (this.#stop.signal.aborted) return
-      this.#own.failure = messageOf(err)
+      this.#membership.failure = messageOf(err)
       logger.warn('this host was not let into the cluster', { err })
     } finally {
       this.#background = undefined
@@ -118,10 +118,10 @@ export class Joining implements AsyncDisposable {
   }
 
   async #untilMember(request: JoinRequest): Promise<void> {
-    const own = this.#own
+    const membership = this.#membership
     this.#place = undefined
     this.#problem = ''
-    this.#isReached = this.#isAdmitted = false
+    this.#hasReachedManager = this.#isAdmitted = false
     this.#stop = new AbortController()
     const place = await placeOf(request)
     this.#place = place
@@ -129,27 +129,27 @@ export class Joining implements AsyncDisposable {
     const node = await this.#untilAdmitted(request, place, signal)
     this.#isAdmitted = true
     try {
-      own.lock.begin(node.unlockKey)
-      await own.enter(node.state, node.credentials, node.through)
-      await own.current?.manager?.process.untilReady(signal)
+      membership.lock.begin(node.unlockKey)
+      await membership.enter(node.state, node.credentials, node.through)
+      await membership.current?.manager?.process.untilReady(signal)
     } catch (error) {
       // Do not undo an aborted join: either the daemon is stopping and the next one continues, or the host is leaving.
       if (signal.aborted) throw error
       throw await this.#undo(node, error)
     }
-    if (this.#background === undefined) await own.untilJoined()
+    if (this.#background === undefined) await membership.untilJoined()
   }
 
   /** Removes this node from the cluster, and the cluster from this host. @returns the error for the user */
   async #undo({ state, credentials }: JoinedNode, cause: unknown): Promise<unknown> {
-    const own = this.#own
+    const membership = this.#membership
     const dialer = new GrpcDialer({ credentials: fixedCredentials(tlsCredentials(credentials)) })
-    const withdrawal = new Withdrawal(own.current?.state ?? state, dialer, own.parts)
+    const withdrawal = new Withdrawal(membership.current?.state ?? state, dialer, membership.parts)
     const withRemark = (remark: string): ShoalError =>
       new ShoalError('unavailable', 'join-not-undone', `${messageOf(cause)}. ${remark}`, { cause })
     try {
       // Leave Raft while this host's manager still runs, because the others may need its vote.
-      if (own.current?.manager !== undefined) await withdrawal.leaveRaft()
+      if (membership.current?.manager !== undefined) await withdrawal.leaveRaft()
     } catch (err) {
       return withRemark(
         `The join cannot be taken back either (${messageOf(err)}), so this host stays in the swarm and keeps trying; ` +
@@ -157,10 +157,10 @@ export class Joining implements AsyncDisposable {
       )
     }
     try {
-      await own.current?.agent.removeTasks()
-      await own.end()
+      await membership.current?.agent.removeTasks()
+      await membership.end()
     } catch (err) {
-      own.parts.logger.error('cannot remove all that the failed join has left on this host', { err })
+      membership.parts.logger.error('cannot remove all that the failed join has left on this host', { err })
     }
     try {
       await withdrawal.removeNode()
@@ -173,18 +173,18 @@ export class Joining implements AsyncDisposable {
   }
 
   async #untilAdmitted(request: JoinRequest, place: JoinPlace, signal: AbortSignal): ReturnType<typeof joinCluster> {
-    const { clock, random } = this.#own.parts
+    const { clock, random } = this.#membership.parts
     const asked = createCertificateRequest()
     const backoff = new Backoff({ ...BACKOFF, random })
     const onReached = (): void => {
-      this.#isReached = true
+      this.#hasReachedManager = true
     }
     for (let tries = 1; ; tries++) {
       try {
         return await joinCluster(request, place, { asked, clock, signal, onReached })
       } catch (error) {
         signal.throwIfAborted()
-        const isBusy = this.#isReached && isOfBusyManager(error, tries)
+        const isBusy = this.#hasReachedManager && isOfBusyManager(error, tries)
         if (this.#background === undefined ? !isTimeout(error) && !isBusy : !isRetryable(error)) throw error
         this.#problem = messageOf(error)
         if (this.#background !== undefined) this.#background = { place, problem: this.#problem, hasFailed: true }

@@ -40,7 +40,7 @@ export class Withdrawal {
     )
   }
 
-  async #call(done: ErrorCode, call: (client: RpcClient) => Promise<unknown>): Promise<void> {
+  async #call(alreadyDoneCode: ErrorCode, call: (client: RpcClient) => Promise<unknown>): Promise<void> {
     const { clock, random } = this.#parts
     const backoff = new Backoff({ ...BACKOFF, random })
     const addresses = this.#state.managers.filter(({ nodeId }) => nodeId !== this.#state.nodeId).map(({ addr }) => addr)
@@ -50,7 +50,7 @@ export class Withdrawal {
         await call(client)
         return
       } catch (error) {
-        if (hasCode(error, done)) return
+        if (hasCode(error, alreadyDoneCode)) return
         if (tries === TRIES_MAX || !isRetryable(error)) throw error
       }
       await clock.sleep(backoff.next())

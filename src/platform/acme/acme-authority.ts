@@ -14,7 +14,7 @@ import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { retryAfterMsOf } from '../../base/retry-after.ts'
 import { agentFor } from '../../system/outgoing-http.ts'
-import { proxyUnlessNear, type Proxies } from '../../system/proxy-rules.ts'
+import { proxyUnlessPrivate, type Proxies } from '../../system/proxy-rules.ts'
 import { sha256 } from '../../system/sha256.ts'
 import { SystemClock } from '../clock/system-clock.ts'
 import { loadAcmeLibrary, type AcmeLibrary } from './acme-library.ts'
@@ -71,7 +71,7 @@ export class AcmeAuthority implements CertificateAuthority {
       await crypto.createPrivateEcdsaKey('P-256'),
     )
     try {
-      const chain = await this.#chain(account, order, request, signal)
+      const chain = await this.#orderChain(account, order, request, signal)
       const { notBefore, notAfter } = crypto.readCertificateInfo(chain)
       return {
         pem: `${chain.trim()}\n${key.toString()}`,
@@ -91,7 +91,12 @@ export class AcmeAuthority implements CertificateAuthority {
     return fetchRenewalInfo(await this.#load(), url, id, { nowMs: this.#clock.nowMs(), signal })
   }
 
-  async #chain(account: AcmeAccount, order: CertificateOrder, request: Buffer, signal: AbortSignal): Promise<string> {
+  async #orderChain(
+    account: AcmeAccount,
+    order: CertificateOrder,
+    request: Buffer,
+    signal: AbortSignal,
+  ): Promise<string> {
     const { profile, replaces, dnsProvider: provider } = order
     const { renewalInfo, meta } = await this.#directory(account.directory, signal)
     // An authority without profiles would ignore the field.
@@ -102,7 +107,7 @@ export class AcmeAuthority implements CertificateAuthority {
     if (provider !== undefined) {
       const [roots, all, url] = [await this.#roots(), await this.#proxies(), new URL(account.directory)]
       const proxies =
-        (await proxyUnlessNear(url, all)) === undefined ? { ...all, none: `${url.hostname},${all.none ?? ''}` } : all
+        (await proxyUnlessPrivate(url, all)) === undefined ? { ...all, none: `${url.hostname},${all.none ?? ''}` } : all
       return orderByLego(
         { account, accountUrl: client.getAccountUrl(), provider, profile, request, roots, proxies },
         signal,
@@ -166,8 +171,8 @@ async function openAccount(
   } catch (error) {
     if (hasAccount(client)) return client
     // A wrong binding has no problem type of its own.
-    const isBinding = binding !== undefined && error instanceof CertificateRefusal && error.reason === undefined
-    throw isBinding ? new CertificateRefusal(error.message, 'binding') : error
+    const isBindingError = binding !== undefined && error instanceof CertificateRefusal && error.reason === undefined
+    throw isBindingError ? new CertificateRefusal(error.message, 'binding') : error
   }
   return client
 }

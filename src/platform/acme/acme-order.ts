@@ -36,23 +36,23 @@ export async function runOrder(
   for (const [at, authorization] of (await client.getAuthorizations(order)).entries()) {
     signal.throwIfAborted()
     if (authorization.status === 'valid') continue
-    const challenge = await prepare(deps, wanted, authorization)
+    const challenge = await prepareChallenge(deps, wanted, authorization)
     await client.completeChallenge(challenge)
     const checked = await pollForResult(deps, async () => {
-      const now = (await client.getAuthorizations(order))[at]
-      const tried = now?.challenges.find(({ url }) => url === challenge.url)
+      const current = (await client.getAuthorizations(order))[at]
+      const tried = current?.challenges.find(({ url }) => url === challenge.url)
       // Some authorities leave the authorization pending after a failed challenge.
-      return tried?.status === 'invalid' || now?.status !== 'pending'
-        ? { error: tried?.error, status: now?.status }
+      return tried?.status === 'invalid' || current?.status !== 'pending'
+        ? { error: tried?.error, status: current?.status }
         : undefined
     })
     if (checked.status === 'valid') continue
     const { message, reason } = refusalOf({ detail: 'the validation failed', ...checked.error, status: 0 })
     throw new CertificateRefusal(message, reason ?? (wanted.presentDns && 'delegation'))
   }
-  await orderAfter(deps, order, 'pending')
+  await waitWhileStatus(deps, order, 'pending')
   await client.finalizeOrder(order, request)
-  const issued = await orderAfter(deps, order, 'processing')
+  const issued = await waitWhileStatus(deps, order, 'processing')
   return pollForResult(deps, () => client.getCertificate(issued))
 }
 
@@ -76,7 +76,7 @@ async function createOrder(
  * Chooses the challenge, and has the nodes answer it. A DNS record is not checked first: split DNS or a cached NXDOMAIN
  * in the cluster would block an order that the authority can validate.
  */
-async function prepare(
+async function prepareChallenge(
   { client, library: { crypto } }: OrderDeps,
   { presentTlsAlpn, presentDns }: CertificateOrder,
   authorization: Acme.Authorization,
@@ -87,17 +87,17 @@ async function prepare(
   const answer = await client.getChallengeKeyAuthorization(challenge)
   if (presentDns !== undefined) await presentDns(answer)
   else if (presentTlsAlpn !== undefined) {
-    const ownKey = await crypto.createPrivateEcdsaKey('P-256')
-    const [key, certificate] = await crypto.createAlpnCertificate(authorization, answer, ownKey)
+    const challengeKey = await crypto.createPrivateEcdsaKey('P-256')
+    const [key, certificate] = await crypto.createAlpnCertificate(authorization, answer, challengeKey)
     await presentTlsAlpn(`${certificate.toString().trim()}\n${key.toString()}`)
   }
   return challenge
 }
 
-async function orderAfter(deps: OrderDeps, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
+async function waitWhileStatus(deps: OrderDeps, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
   const next = await pollForResult(deps, async () => {
-    const now = await deps.client.getOrder(order)
-    return now.status === status ? undefined : now
+    const current = await deps.client.getOrder(order)
+    return current.status === status ? undefined : current
   })
   if (next.status === 'invalid') throw refusalOf({ detail: 'the order failed', ...next.error })
   return next

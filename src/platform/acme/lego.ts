@@ -81,14 +81,14 @@ async function writeFiles(
   { account, accountUrl, request, roots }: LegoOrder,
   isLego5: boolean,
 ): Promise<void> {
-  const own = join(folder, 'accounts', new URL(account.directory).host.replaceAll(':', '_'), USER)
-  const keys = isLego5 ? own : join(own, 'keys')
+  const accountFolder = join(folder, 'accounts', new URL(account.directory).host.replaceAll(':', '_'), USER)
+  const keys = isLego5 ? accountFolder : join(accountFolder, 'keys')
   await mkdir(keys, { recursive: true })
   await writeFile(join(keys, `${USER}.key`), createPrivateKey(account.keyPem).export({ type: 'sec1', format: 'pem' }))
   const registration = isLego5
     ? { status: 'valid', accountURL: accountUrl }
     : { body: { status: 'valid' }, uri: accountUrl }
-  await writeFile(join(own, 'account.json'), JSON.stringify({ email: USER, registration }))
+  await writeFile(join(accountFolder, 'account.json'), JSON.stringify({ email: USER, registration }))
   await writeFile(join(folder, 'request.pem'), request)
   await writeFile(join(folder, 'roots.pem'), roots)
 }

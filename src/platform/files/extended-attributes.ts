@@ -9,7 +9,7 @@ export interface ExtendedAttributes {
 /** Linux's limit for a value, and for the list of names. */
 const BYTES_MAX = 64 * 1024
 const NONE = {}
-const END = Buffer.of(0)
+const NUL = Buffer.of(0)
 
 /**
  * Returns a no-op implementation outside Linux, where attributes would mean nothing in an image, and in the CLI-only
@@ -52,5 +52,5 @@ async function loadKoffi() {
 }
 
 function nulTerminated(path: string | Buffer): string | Buffer {
-  return typeof path === 'string' ? path : Buffer.concat([path, END])
+  return typeof path === 'string' ? path : Buffer.concat([path, NUL])
 }

@@ -21,15 +21,15 @@ export function limitHeapGrowth(
   buffersFlag = BUFFERS_FLAG,
 ): void {
   // Zero means V8's default growth.
-  let inForce = 0
+  let currentPercent = 0
   const collected = (): void => {
     const bytes = heapBytes()
     const percent =
       bytes < LARGE_HEAP_BYTES ? 0 : Math.max(GROWTH_PERCENT_MIN, Math.round((100 * GROWTH_BYTES) / bytes))
-    if (percent !== inForce) setFlag(`--heap-growing-percent=${percent}`)
-    if (buffersFlag !== '' && (percent === 0) !== (inForce === 0))
+    if (percent !== currentPercent) setFlag(`--heap-growing-percent=${percent}`)
+    if (buffersFlag !== '' && (percent === 0) !== (currentPercent === 0))
       setFlag(`--${percent === 0 ? 'no-' : ''}${buffersFlag}`)
-    inForce = percent
+    currentPercent = percent
     heap.afterFullCollection(collected)
   }
   heap.afterFullCollection(collected)

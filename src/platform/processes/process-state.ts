@@ -20,7 +20,7 @@ export function processState(pid: number, argument: string): ProcessState {
   if (commandLine !== '') return commandLine.includes(argument) ? 'running' : 'ended'
   // On exit the command line disappears first, and files are closed with the last thread. A zombie has no open files.
   const threads = readProc(() => readdirSync(`/proc/${pid}/task`)) ?? []
-  return threads.some(thread => hasFiles(`/proc/${pid}/task/${thread}/stat`)) ? 'exiting' : 'ended'
+  return threads.some(thread => mayHoldFiles(`/proc/${pid}/task/${thread}/stat`)) ? 'exiting' : 'ended'
 }
 
 /** Sends a signal. Ignores a process that has just ended. */
@@ -32,7 +32,7 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-function hasFiles(statPath: string): boolean {
+function mayHoldFiles(statPath: string): boolean {
   const stat = readProc(() => readFileSync(statPath, 'utf8'))
   if (stat === undefined) return false
   const { state, flags } = parseProcStat(stat)

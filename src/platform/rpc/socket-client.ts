@@ -108,15 +108,15 @@ export class SocketClient implements Disposable {
       { signal },
     )
     let status: { readonly code: string; readonly message: string; readonly details?: string } | undefined
-    const note = (headers: IncomingHttpHeaders): void => {
+    const recordStatus = (headers: IncomingHttpHeaders): void => {
       const { 'grpc-status': code, 'grpc-message': message = '', 'grpc-status-details-bin': details } = headers
       if (code === undefined) return
       status = { code: code.toString(), message: percentDecode(message.toString()), details: details?.toString() }
     }
     // Reported by the reader below. Without a listener, the error would crash the process.
     call.on('error', () => undefined)
-    call.on('response', note)
-    call.on('trailers', note)
+    call.on('response', recordStatus)
+    call.on('trailers', recordStatus)
     send(call, method, requests, this.#pace).catch((error: unknown) => call.destroy(error as Error))
     try {
       yield* messagesOf(call, this.#pace)

@@ -72,7 +72,7 @@ export class TrustedPeers implements Disposable {
     )
     this.#outdated.clear()
     for (const [name, { socket, certificates }] of this.#peers) {
-      if (certificates.some(der => roots.some(root => isIssued(new X509Certificate(der), root)))) continue
+      if (certificates.some(der => roots.some(root => isIssuedBy(new X509Certificate(der), root)))) continue
       this.#outdated.add(name)
       if (socket.alpnProtocol === MESSAGE_PROTOCOL) socket.destroy()
     }
@@ -91,6 +91,6 @@ function chainOf(socket: tls.TLSSocket): readonly Buffer[] {
   return [...chain]
 }
 
-function isIssued(certificate: X509Certificate, issuer: X509Certificate): boolean {
+function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 }

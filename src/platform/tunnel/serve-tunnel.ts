@@ -20,14 +20,14 @@ export function serveTunnel(connection: Duplex, connect: ConnectTo, clock: Clock
 }
 
 async function answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connect: ConnectTo): Promise<void> {
-  const isOpen = (): boolean => !stream.destroyed && !stream.closed
+  const isStreamOpen = (): boolean => !stream.destroyed && !stream.closed
   try {
     const socket = await connect(portOf(headers))
-    if (!isOpen()) return void socket.destroy()
+    if (!isStreamOpen()) return void socket.destroy()
     stream.respond({ ':status': 200 })
     splice(socket, stream)
   } catch (error) {
-    if (isOpen())
+    if (isStreamOpen())
       stream.respond({ ':status': 502, [REASON_HEADER]: encodeURIComponent(messageOf(error)) }, { endStream: true })
   }
 }

@@ -66,22 +66,22 @@ export function superviseSession(session: Http2Session, connection: Duplex, cloc
 export function splice(socket: Socket, stream: Http2Stream): void {
   // Node emits 'end' for an aborted stream too, which must not look like a complete transfer.
   const isAborted = (): boolean => stream.rstCode > 0 || stream.session?.destroyed === true
-  let hasEnded = false
+  let hasStreamEndedCleanly = false
   const onStreamClose = (): void => {
-    if (!hasEnded) reset(socket)
+    if (!hasStreamEndedCleanly) reset(socket)
     // The peer accepts no more data.
     else if (!socket.readableEnded) socket.destroySoon()
   }
   const onSocketClose = (): void => {
-    if (!socket.readableEnded || !hasEnded) stream.destroy(new Error('the connection was reset'))
+    if (!socket.readableEnded || !hasStreamEndedCleanly) stream.destroy(new Error('the connection was reset'))
   }
   socket.on('error', () => undefined).once('close', onSocketClose)
   stream.on('error', () => undefined).once('close', onStreamClose)
   if (stream.destroyed) return reset(socket)
   if (socket.destroyed) return onSocketClose()
   stream.once('end', () => {
-    hasEnded = !isAborted()
-    if (hasEnded) socket.end()
+    hasStreamEndedCleanly = !isAborted()
+    if (hasStreamEndedCleanly) socket.end()
     else reset(socket)
   })
   socket.setNoDelay(true).pipe(stream)

@@ -31,7 +31,10 @@ export function installProbe(): void {
       start: () => answerProbes(parts, () => manager, add),
       [Symbol.asyncDispose]: async () => {},
     })
-    const manager: Manager = await start({ ...options, features: [...options.features, { name: 'probe', attend }] })
+    const manager: Manager = await start({
+      ...options,
+      features: [...options.features, { name: 'probe', runOnEveryManager: attend }],
+    })
     serveTrunks(`${options.localAddress.slice('unix:'.length)}.trunk`, options.clusterId, handlers)
     return manager
   }

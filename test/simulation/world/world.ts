@@ -206,7 +206,7 @@ export class World {
   managerOptions(host: Host): Partial<ManagerOptions> {
     const probe: ManagerFeature = {
       name: 'probe',
-      attend: ({ store }) => {
+      runOnEveryManager: ({ store }) => {
         this.#stores.set(host, store)
         return this.#commits.follow(store)
       },

@@ -119,9 +119,9 @@ async function fetchLayer(diffId: string, blob: Descriptor, source: Source, laye
   }
   try {
     await using unpacked = await layers.unpack(hashed(), signal)
-    const isAsNamed = blob.digest !== diffId && hash.digest() === blob.digest
+    const isVerifiedCompressedBlob = blob.digest !== diffId && hash.digest() === blob.digest
     const origin = { digest: blob.digest, sizeBytes: blob.size, repositories: [repository] }
-    await layers.keep(unpacked, diffId, isAsNamed ? origin : undefined)
+    await layers.keep(unpacked, diffId, isVerifiedCompressedBlob ? origin : undefined)
   } finally {
     body.on('error', () => undefined).destroy()
   }

@@ -86,7 +86,7 @@ export class BuildkitService {
   register(given: Pick<RpcServer, 'handle'>, confinement?: Confinement): void {
     const { builder, clock } = this.#deps
     const server = confinement === undefined ? given : confinedServer(given, confinement.stack)
-    const deps = confinement === undefined ? this.#deps : this.#confinedParts(confinement)
+    const deps = confinement === undefined ? this.#deps : this.#confinedDeps(confinement)
     server.handle(
       CONTROL_RPC.listWorkers,
       unaryHandler(async ({ filter }) => ({
@@ -113,7 +113,7 @@ export class BuildkitService {
     new LlbBridge(deps).register(server)
   }
 
-  #confinedParts(confinement: Confinement): BridgeDeps {
+  #confinedDeps(confinement: Confinement): BridgeDeps {
     const { engine } = this.#deps
     return {
       ...this.#deps,
@@ -138,8 +138,8 @@ export class BuildkitService {
       throw error
     }
     if (deps.confined !== undefined) for (const id of build.kept) this.#results.set(deps.confined.stack, id, true)
-    const over = new ShoalError('failed-precondition', 'no-such-build', `no such job ${request.ref}`)
-    await end(over).finally(() => recordEnd?.(answer))
+    const buildEndedError = new ShoalError('failed-precondition', 'no-such-build', `no such job ${request.ref}`)
+    await end(buildEndedError).finally(() => recordEnd?.(answer))
     return answer
   }
 
@@ -150,12 +150,12 @@ export class BuildkitService {
     signal: AbortSignal,
   ): Promise<ExportAnswer> {
     if (deps.confined !== undefined) checkDeployerSolve(request)
-    const terms = readSolveRequest(request, this.#deps.entitlements)
-    build.entitlements = terms.entitlements
-    build.opened.resolve(terms)
+    const settings = readSolveRequest(request, this.#deps.entitlements)
+    build.entitlements = settings.entitlements
+    build.opened.resolve(settings)
     const onClientClosed = (): void =>
       build.stop.abort(new ShoalError('unavailable', 'build-client-left', 'the client of the build has left'))
-    this.#deps.sessions.find(terms.session, signal).then(
+    this.#deps.sessions.find(settings.session, signal).then(
       client => client.onClose(onClientClosed),
       // Calls that need the session report that it is missing.
       () => undefined,

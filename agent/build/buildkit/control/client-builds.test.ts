@@ -40,7 +40,7 @@ test('the end of a build releases what its calls take while they stop, also when
 test('an image that two builds have made is unused after the second, unless one keeps it', async () => {
   const builds = new ClientBuilds(new FakeClock())
   const [first, second] = [builds.start('first'), builds.start('second')]
-  for (const id of ['own', 'both', 'kept']) first.fresh.add(id)
+  for (const id of ['own', 'both', 'kept']) first.addedImages.add(id)
   for (const id of ['both', 'kept']) second.results.add(id)
   second.kept.add('kept')
   await builds.end('first', undefined)

@@ -10,7 +10,7 @@ import type { CacheExchange } from '../../export/cache/cache-exchange.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
 import type { BuildPolicy } from '../policy/build-policy.ts'
 import { BuildProgress } from './build-progress.ts'
-import type { BuildTerms } from './solve-request.ts'
+import type { SolveSettings } from './solve-request.ts'
 
 /** A client may ask for the progress a moment after the build has ended. */
 const FORGET_MS = 30_000
@@ -21,7 +21,7 @@ const START_TIMEOUT_MS = 30_000
 export interface ClientBuild {
   readonly progress: BuildProgress
   /** Resolved by Control.Solve, which may arrive after calls that need its settings. */
-  readonly opened: Deferred<BuildTerms>
+  readonly opened: Deferred<SolveSettings>
   /** The frontend that the client last requested, for the history. */
   frontend: string
   options: FrontendOptions
@@ -36,7 +36,7 @@ export interface ClientBuild {
   /** Digests of all inputs. Recorded only in builds for the cluster. */
   readonly inputs: string[]
   /** Images that were not in the store before the build. */
-  readonly fresh: Set<string>
+  readonly addedImages: Set<string>
   /** Images that the build has produced. Cleared when it ends. */
   readonly results: Set<string>
   /** Images that the build's outputs leave in the store. */
@@ -84,9 +84,9 @@ export class ClientBuilds {
   /** Starts a build for Control.Solve, which must call end(). @throws `bad-parameter` if the id was already used */
   start(ref: string): ClientBuild {
     const build = this.get(ref)
-    const limit = this.#unstarted.get(ref)
-    if (limit === undefined) throw new ShoalError('invalid-argument', 'bad-parameter', `job ID ${ref} exists`)
-    limit.cancel()
+    const startTimer = this.#unstarted.get(ref)
+    if (startTimer === undefined) throw new ShoalError('invalid-argument', 'bad-parameter', `job ID ${ref} exists`)
+    startTimer.cancel()
     this.#unstarted.delete(ref)
     return build
   }
@@ -97,9 +97,9 @@ export class ClientBuilds {
    */
   unusedOf(build: ClientBuild): readonly string[] {
     const all = [build, ...this.#builds.values()]
-    return [...build.fresh].filter(id => {
+    return [...build.addedImages].filter(id => {
       const user = all.find(({ results }) => results.has(id))
-      user?.fresh.add(id)
+      user?.addedImages.add(id)
       return user === undefined && !all.some(({ kept }) => kept.has(id))
     })
   }
@@ -148,7 +148,7 @@ export function holdResult(
   build: ClientBuild,
   { builder, engine }: { readonly builder: Builder; readonly engine: Pick<BuilderParts, 'store'> },
 ): void {
-  if (engine.store.find(imageId) === undefined) build.fresh.add(imageId)
+  if (engine.store.find(imageId) === undefined) build.addedImages.add(imageId)
   build.results.add(imageId)
   const release = builder.holdImage(imageId)
   build.held.push(async () => release())
@@ -158,7 +158,7 @@ function createBuild(ref: string, clock: Clock): ClientBuild {
   return {
     progress: new BuildProgress(ref, clock),
     inputs: [],
-    opened: createDeferred<BuildTerms>(),
+    opened: createDeferred<SolveSettings>(),
     frontend: '',
     options: {},
     exchange: undefined,
@@ -166,7 +166,7 @@ function createBuild(ref: string, clock: Clock): ClientBuild {
     entitlements: [],
     sourceDateMs: undefined,
     materials: new Map(),
-    fresh: new Set(),
+    addedImages: new Set(),
     results: new Set(),
     kept: new Set(),
     startedMs: clock.nowMs(),

@@ -15,7 +15,7 @@ import { finishForCluster } from './cluster-build.ts'
 import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import type { SolveDeps } from './solve-frontend.ts'
-import type { BuildTerms } from './solve-request.ts'
+import type { SolveSettings } from './solve-request.ts'
 
 /** Metadata by which a client would change the images of a result. */
 const IMAGE_METADATA = /^(containerimage\.|annotation|source\.date\.epoch)/
@@ -27,20 +27,20 @@ export async function finishBuild(
   { builder, engine, sessions }: SolveDeps,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  const terms = await build.opened.promise
+  const settings = await build.opened.promise
   const { error, result } = await abortable(build.returned.promise, signal)
   if (error !== undefined)
     throw new DetailedError('unknown', 'build-step-failed', error.message, {
       code: error.code,
       bytes: encode('BuildError', error),
     })
-  if (result === undefined || terms.outputs.length + terms.cacheTo.length === 0) return {}
+  if (result === undefined || settings.outputs.length + settings.cacheTo.length === 0) return {}
   const built = imagesOf(result, build)
   if (built.length === 0) return {}
   const parts = {
     ...engine,
     progress: build.progress,
-    client: await sessions.find(terms.session, signal),
+    client: await sessions.find(settings.session, signal),
     epoch: build.sourceDateMs === undefined ? undefined : Math.floor(build.sourceDateMs / 1000),
     hold: (release: () => Promise<void>) => void build.held.push(release),
     keep: (imageId: string) => {
@@ -48,7 +48,11 @@ export async function finishBuild(
       build.kept.add(imageId)
     },
   }
-  const answer = await exportAll({ ref, build, terms, built, isByPlatform: result.refs !== undefined }, parts, signal)
+  const answer = await exportAll(
+    { ref, build, terms: settings, built, isByPlatform: result.refs !== undefined },
+    parts,
+    signal,
+  )
   return { ...answer, ...(await finishForCluster(build, engine.store)) }
 }
 
@@ -73,7 +77,7 @@ async function exportAll(
   given: {
     readonly ref: string
     readonly build: ClientBuild
-    readonly terms: BuildTerms
+    readonly terms: SolveSettings
     readonly built: readonly BuiltImage[]
     readonly isByPlatform: boolean
   },

@@ -114,7 +114,7 @@ export class LlbBridge {
       unaryHandler(async ({ ref, path, includePattern }, context) => {
         if (includePattern !== '') throw notSupported('a pattern for the files of a directory (IncludePattern)')
         const folder = this.#folderOf(ref, context)
-        const names = await orMissing(path, async () => readdir(await resolveInRoot(folder.root, path)))
+        const names = await withNotFoundError(path, async () => readdir(await resolveInRoot(folder.root, path)))
         return { entries: await Promise.all(names.sort().map(name => statOf(folder, join(path, name)))) }
       }),
     )
@@ -143,7 +143,7 @@ export class LlbBridge {
 }
 
 async function statOf({ root }: ContextFolder, path: string): Promise<SentFile> {
-  const found = await orMissing(path, async () => stat(await resolveInRoot(root, path)))
+  const found = await withNotFoundError(path, async () => stat(await resolveInRoot(root, path)))
   return make('SentFile', {
     path: basename(path),
     mode: goMode(found.isDirectory() ? 'directory' : 'file', found.mode),
@@ -157,7 +157,7 @@ async function readRange(
   path: string,
   range: { readonly offset: number; readonly length: number } | undefined,
 ): Promise<Uint8Array> {
-  const file = await orMissing(path, async () => open(await resolveInRoot(root, path)))
+  const file = await withNotFoundError(path, async () => open(await resolveInRoot(root, path)))
   try {
     const { size } = await file.stat()
     const offset = range?.offset ?? 0
@@ -171,7 +171,7 @@ async function readRange(
   }
 }
 
-async function orMissing<T>(path: string, work: () => Promise<T>): Promise<T> {
+async function withNotFoundError<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work()
   } catch (error) {

@@ -24,7 +24,7 @@ import type { ClientBuild } from './client-builds.ts'
 import type { Confined, FindPushedImage } from './cluster-build.ts'
 import { refuseUnknownFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
-import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
+import { cacheImportsOf, type SolveSettings } from './solve-request.ts'
 
 export interface SolveDeps {
   readonly builder: Builder
@@ -33,7 +33,7 @@ export interface SolveDeps {
   readonly findPushedImage?: FindPushedImage | undefined
   readonly confined?: Confined | undefined
 }
-type CallDeps = SolveDeps & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
+type CallDeps = SolveDeps & { readonly build: ClientBuild; readonly terms: SolveSettings; readonly client: BuildClient }
 
 /** Builds a Dockerfile, answers a subrequest about it, or opens a source whose files the client wants to read. */
 export async function solveFrontend(
@@ -46,9 +46,9 @@ export async function solveFrontend(
   const { builder, engine, sessions, confined, findPushedImage } = given
   if (confined !== undefined) checkDeployerFrontend(request)
   refuseUnknownFields(request, "frontend's SolveRequest")
-  const terms = await abortable(build.opened.promise, signal)
-  const client = await sessions.find(terms.session, signal)
-  const call = { ...given, build, terms, client }
+  const settings = await abortable(build.opened.promise, signal)
+  const client = await sessions.find(settings.session, signal)
+  const call = { ...given, build, terms: settings, client }
   const policy = await policyOf(request, call)
   const ownerOf = async (folder: string): Promise<BuildClient> => {
     await policy?.check({ identifier: `local://${folder}`, attrs: {} })

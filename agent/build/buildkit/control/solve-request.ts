@@ -13,7 +13,7 @@ const COMPATIBILITY_VERSION = 30
 const KNOWN_ENTITLEMENTS: readonly string[] = ['network.host', 'security.insecure', 'device']
 
 /** A build's settings, from its Control.Solve request. */
-export interface BuildTerms {
+export interface SolveSettings {
   /** Session that has the client's files. */
   readonly session: string
   readonly outputs: readonly Output[]
@@ -30,7 +30,7 @@ export interface BuildTerms {
  * @param allowed entitlements that the daemon's configuration lets clients grant
  * @throws `not-supported` (not-implemented), naming the field; `bad-parameter`, `entitlement-denied` and more
  */
-export function readSolveRequest(request: ControlSolveRequest, allowed: readonly string[]): BuildTerms {
+export function readSolveRequest(request: ControlSolveRequest, allowed: readonly string[]): SolveSettings {
   const { cache, compatibilityVersion, oldExporter, sourcePolicy } = request
   refuseUnknownFields(request, 'SolveRequest')
   refuseUnknownFields(cache, 'CacheOptions')
@@ -43,11 +43,11 @@ export function readSolveRequest(request: ControlSolveRequest, allowed: readonly
     request.exporters.length > 0 || oldExporter === ''
       ? request.exporters
       : [{ type: oldExporter, attrs: request.oldExporterAttrs }]
-  const oldExports = cache?.oldExport ? [inRegistry(cache.oldExport, cache.oldExportAttrs)] : []
+  const oldExports = cache?.oldExport ? [registryCache(cache.oldExport, cache.oldExportAttrs)] : []
   return {
     session: request.session,
     outputs: exporters.map(readOutput),
-    cacheFrom: [...(cache?.imports ?? []), ...(cache?.oldImports ?? []).map(ref => inRegistry(ref))],
+    cacheFrom: [...(cache?.imports ?? []), ...(cache?.oldImports ?? []).map(ref => registryCache(ref))],
     cacheTo: distinct([...(cache?.exports ?? []), ...oldExports]).map(readCacheTarget),
     entitlements: readEntitlements(request.entitlements, allowed),
     sourceRules: sourcePolicy === undefined ? [] : [sourcePolicy],
@@ -59,7 +59,7 @@ export function readSolveRequest(request: ControlSolveRequest, allowed: readonly
 export function cacheImportsOf(given: readonly BuildExporter[], options: FrontendOptions): readonly BuildExporter[] {
   const names = (options['cache-from'] ?? '').split(',').filter(ref => ref !== '')
   const all = distinct([...given, ...readImports(options['cache-imports'] || '[]')])
-  return [...all, ...names.filter(ref => all.every(({ attrs }) => attrs['ref'] !== ref)).map(ref => inRegistry(ref))]
+  return [...all, ...names.filter(ref => all.every(({ attrs }) => attrs['ref'] !== ref)).map(ref => registryCache(ref))]
 }
 
 function readImports(text: string): readonly BuildExporter[] {
@@ -74,7 +74,7 @@ function readImports(text: string): readonly BuildExporter[] {
   }
 }
 
-function inRegistry(ref: string, attrs: BuildExporter['attrs'] = {}): BuildExporter {
+function registryCache(ref: string, attrs: BuildExporter['attrs'] = {}): BuildExporter {
   return { type: 'registry', attrs: { ...attrs, ref } }
 }
 

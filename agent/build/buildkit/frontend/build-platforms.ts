@@ -61,13 +61,16 @@ async function builtImageOf(id: string, { build, architecture, engine: { store }
   const bases = [...build.materials.values()]
     .flatMap(({ name, imageId }) => (name === imageId ? [] : (store.find(imageId) ?? [])))
     .filter(base => isBaseOf(base, image))
-  const most = (count: (base: StoredImage) => number): number => Math.max(0, ...bases.map(count))
+  const maxOverBases = (count: (base: StoredImage) => number): number => Math.max(0, ...bases.map(count))
   const { variant } = image.file
   return {
     ...image,
     config: await store.configBytes(id),
     platform: { os: 'linux', architecture: image.file.architecture ?? architecture, ...(variant ? { variant } : {}) },
-    base: { layers: most(base => base.diffIds.length), history: most(base => base.file.history?.length ?? 0) },
+    base: {
+      layers: maxOverBases(base => base.diffIds.length),
+      history: maxOverBases(base => base.file.history?.length ?? 0),
+    },
   }
 }
 

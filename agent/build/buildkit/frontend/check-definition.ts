@@ -82,8 +82,8 @@ export function lintContext(
 function ignoredBy(excludes: readonly string[]): (path: string) => boolean {
   if (excludes.length === 0 || excludes.some(pattern => pattern.startsWith('!'))) return () => false
   const filter = ignore.default({ ignorecase: false }).add([...excludes])
-  const leavesNothing = excludes.some(pattern => ['*', '**', '**/*'].includes(pattern))
-  return path => (path === '.' ? leavesNothing : filter.ignores(path))
+  const ignoresEverything = excludes.some(pattern => ['*', '**', '**/*'].includes(pattern))
+  return path => (path === '.' ? ignoresEverything : filter.ignores(path))
 }
 
 function imageOf(name: string, store: Pick<ImageStore, 'find'>, hostArchitecture: string): BaseImage | undefined {

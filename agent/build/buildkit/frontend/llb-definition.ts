@@ -25,7 +25,7 @@ export function builtImageId({ identifier }: LlbSource): string | undefined {
 }
 
 export interface Source extends LlbSource {
-  readonly isUnpacked: boolean
+  readonly needsUnpacking: boolean
 }
 
 /**
@@ -39,7 +39,7 @@ export function sourceOf({ def }: BuildDefinition): Source {
     operations.get(operation?.inputs[0]?.digest ?? '')
   const result = inputOf([...operations.values()].at(-1))
   if (result === undefined) throw new ShoalError('invalid-argument', 'malformed-message', 'a definition has no result')
-  if (result.source !== undefined) return { ...result.source, isUnpacked: false }
+  if (result.source !== undefined) return { ...result.source, needsUnpacking: false }
   const archive = result.inputs.length === 1 ? inputOf(result)?.source : undefined
   const { actions = [] } = result.file ?? {}
   const [action] = actions
@@ -50,5 +50,5 @@ export function sourceOf({ def }: BuildDefinition): Source {
     action.copy.destination !== '/'
   )
     throw notSupported('a graph of operations (LLB) other than one source')
-  return { ...archive, isUnpacked: true }
+  return { ...archive, needsUnpacking: true }
 }

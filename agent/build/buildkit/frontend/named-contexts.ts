@@ -7,8 +7,8 @@ import { keepsGitDir, type MainContextDeps } from './main-context.ts'
 import { openAddress, openClientFolder, openSource } from './open-folder.ts'
 import { readIgnore } from './read-definition.ts'
 
-const OPTION = 'context:'
-const IMAGE = 'docker-image://'
+const CONTEXT_OPTION_PREFIX = 'context:'
+const IMAGE_SCHEME = 'docker-image://'
 
 export interface NamedContextDeps extends MainContextDeps {
   /** Images of the client's OCI layouts, by the option that names them. */
@@ -19,8 +19,8 @@ export interface NamedContextDeps extends MainContextDeps {
 export function readNamedContexts(options: FrontendOptions, deps: NamedContextDeps): ReadonlyMap<string, NamedContext> {
   const contexts = new Map<string, NamedContext>()
   for (const [option, value] of Object.entries(options)) {
-    if (!option.startsWith(OPTION)) continue
-    const name = option.slice(OPTION.length)
+    if (!option.startsWith(CONTEXT_OPTION_PREFIX)) continue
+    const name = option.slice(CONTEXT_OPTION_PREFIX.length)
     const imageId = deps.layouts.get(option)
     const context: NamedContext =
       imageId === undefined ? contextOf(name, value, options, deps) : { kind: 'built', imageId }
@@ -31,7 +31,7 @@ export function readNamedContexts(options: FrontendOptions, deps: NamedContextDe
 }
 
 function contextOf(context: string, value: string, options: FrontendOptions, deps: MainContextDeps): NamedContext {
-  if (value.startsWith(IMAGE)) return { kind: 'image', reference: value.slice(IMAGE.length) }
+  if (value.startsWith(IMAGE_SCHEME)) return { kind: 'image', reference: value.slice(IMAGE_SCHEME.length) }
   const [, kind, name = ''] = /^(local|input):(.*)$/s.exec(value) ?? []
   if (kind === 'local')
     return folder(async (paths, signal) => {

@@ -63,7 +63,7 @@ export async function openAddress(
  * @throws `not-supported`, and the errors of openAddress()
  */
 export async function openSource(
-  { identifier, attrs, isUnpacked }: Source,
+  { identifier, attrs, needsUnpacking }: Source,
   deps: FolderDeps,
   signal: AbortSignal,
   paths?: readonly string[],
@@ -84,7 +84,7 @@ export async function openSource(
     const { openAgent, readSecret } = deps
     return receiveRepository(address, { ...context, openAgent, readSecret }, signal)
   }
-  if (isUnpacked) return receiveRemote(identifier, '', context, signal)
+  if (needsUnpacking) return receiveRemote(identifier, '', context, signal)
   if (scheme === 'http' || scheme === 'https') {
     const folder = await emptyContext(context)
     try {

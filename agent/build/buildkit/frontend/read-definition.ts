@@ -19,19 +19,21 @@ const IGNORE_FILE = '.dockerignore'
 export async function readDefinition(
   name: string,
   { build, ownerOf }: Pick<FolderDeps, 'ownerOf'> & { readonly build: ClientBuild },
-  hasContext: boolean,
+  hasClientContext: boolean,
   signal: AbortSignal,
 ): Promise<LoadedDockerfile> {
   const step = build.progress.begin(`[internal] load build definition from ${name}`)
   try {
-    const [names, ownIgnore] = [spellingsOf(name), `${name}${IGNORE_FILE}`]
+    const [names, dockerfileIgnoreName] = [spellingsOf(name), `${name}${IGNORE_FILE}`]
     const sender = folderSender(await ownerOf('dockerfile'), 'dockerfile', signal)
-    using files = await SmallFiles.open(sender, [...names, ownIgnore])
+    using files = await SmallFiles.open(sender, [...names, dockerfileIgnoreName])
     const text = await readText(files, names.find(each => files.sizeOf(each) !== undefined) ?? name)
     if (text === undefined) throw noDockerfile(name, files.isDirectory(name) ? 'is a directory' : undefined)
-    const own = hasContext ? await readText(files, ownIgnore) : ''
+    const dockerfileIgnoreText = hasClientContext ? await readText(files, dockerfileIgnoreName) : ''
     const excludes =
-      own === undefined ? await readIgnore(await ownerOf('context'), 'context', signal) : ignorePatterns(own)
+      dockerfileIgnoreText === undefined
+        ? await readIgnore(await ownerOf('context'), 'context', signal)
+        : ignorePatterns(dockerfileIgnoreText)
     step.end()
     return { text, excludes, step }
   } catch (error) {

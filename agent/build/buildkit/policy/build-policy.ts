@@ -16,7 +16,7 @@ import { credentialsFor } from '../session/credentials.ts'
 import { checkConversion, convertedAddress, sourceOfAddress } from './source-address.ts'
 import { ACTION, badPolicy, denied, isSame, readSourceRules } from './source-rules.ts'
 
-const IMAGE = 'docker-image://'
+const IMAGE_SCHEME = 'docker-image://'
 /** Limit of round trips (metadata requests and conversions) with the client's verifier for one source. */
 const ROUNDS_MAX = 10
 
@@ -67,10 +67,10 @@ export class BuildPolicy implements SourcePolicy {
   }
 
   async #decideImage(name: string, platform: Platform): Promise<string> {
-    const source = { identifier: `${IMAGE}${fullName(name)}`, attrs: {} }
+    const source = { identifier: `${IMAGE_SCHEME}${fullName(name)}`, attrs: {} }
     const decided = await this.#decide(source, platform)
     checkConversion(source, decided, /^docker-image:\/\//)
-    return isSame(source, decided) ? name : decided.identifier.slice(IMAGE.length)
+    return isSame(source, decided) ? name : decided.identifier.slice(IMAGE_SCHEME.length)
   }
 
   #decide(source: LlbSource, platform?: Platform): Promise<LlbSource> {
@@ -86,7 +86,7 @@ export class BuildPolicy implements SourcePolicy {
       const request = make('CheckPolicyRequest', { platform, source: { source, image } })
       const answer = await verifier.unary(POLICY_VERIFIER_RPC.checkPolicy, request, { signal: this.#signal })
       const { decision, question } = answer
-      if (question !== undefined) image = await this.#answer(question, source, platform)
+      if (question !== undefined) image = await this.#imageMetadataFor(question, source, platform)
       else if (decision === undefined) throw badPolicy('the client has sent no decision')
       else if (decision.action === ACTION.allow) return source
       else if (decision.action === ACTION.convert && decision.update !== undefined)
@@ -97,12 +97,16 @@ export class BuildPolicy implements SourcePolicy {
     throw badPolicy(`too many requests about ${given.identifier}`)
   }
 
-  async #answer(question: PolicyQuestion, { identifier }: LlbSource, platform?: Platform): Promise<SourceImageFacts> {
-    if (platform === undefined || !identifier.startsWith(IMAGE))
+  async #imageMetadataFor(
+    question: PolicyQuestion,
+    { identifier }: LlbSource,
+    platform?: Platform,
+  ): Promise<SourceImageFacts> {
+    if (platform === undefined || !identifier.startsWith(IMAGE_SCHEME))
       throw notSupported(`a policy that reads checksums, commits or signatures of ${identifier}`)
     if (question.image?.attestationChain === true || (question.image?.attestations.length ?? 0) > 0)
       throw notSupported(`a policy that reads provenance or signatures of ${identifier}`)
-    const { digest, configDigest, config } = await this.#resolve(identifier.slice(IMAGE.length), platform)
+    const { digest, configDigest, config } = await this.#resolve(identifier.slice(IMAGE_SCHEME.length), platform)
     return { digest: digest ?? configDigest, config }
   }
 

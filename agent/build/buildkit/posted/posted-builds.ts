@@ -10,7 +10,7 @@ import { createDeferred } from '../../../engine/runtime/deferred.ts'
 import type { ExportAnswer } from '../../export/export-deps.ts'
 import type { ClientBuild, ClientBuilds } from '../control/client-builds.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
-import { hasArchive, isImage, toSolveRequest, UPLOAD_REQUEST } from './to-solve-request.ts'
+import { hasArchive, isImageOutput, toSolveRequest, UPLOAD_REQUEST } from './to-solve-request.ts'
 
 interface PostedDeps {
   readonly builds: ClientBuilds
@@ -39,7 +39,9 @@ export class PostedBuilds {
     using session = new RequestSession(request, upload?.body ?? body, client)
     sessions.add(call.session, session, client === undefined ? '' : sessions.folderKeyOf(client))
     const answer = yield* this.#solve(request, call, session, signal)
-    const id = call.exporters.some(({ type }) => isImage(type)) ? answer['containerimage.config.digest'] : undefined
+    const id = call.exporters.some(({ type }) => isImageOutput(type))
+      ? answer['containerimage.config.digest']
+      : undefined
     if (request.quiet) yield { stream: `${id ?? ''}\n` }
     else if (id !== undefined) yield { id: 'moby.image.id', aux: { ID: id } }
   }

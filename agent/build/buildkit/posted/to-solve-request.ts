@@ -24,13 +24,13 @@ export function toSolveRequest(request: PostedBuild, id: string): ControlSolveRe
     frontendAttrs: frontendOptions(request),
     exporters: outputs
       .filter(({ Type }) => Type !== 'cacheonly')
-      .map(({ Type: type = 'moby', Attrs }) => ({ type, attrs: { ...Attrs, ...(isImage(type) ? names : {}) } })),
+      .map(({ Type: type = 'moby', Attrs }) => ({ type, attrs: { ...Attrs, ...(isImageOutput(type) ? names : {}) } })),
     cache: { exports: switchOf(buildArgs['BUILDKIT_INLINE_CACHE']) ? [{ type: 'inline' }] : [] },
     entitlements: hostConfig.NetworkMode === 'host' ? ['network.host'] : [],
   })
 }
 
-export function isImage(type: string): boolean {
+export function isImageOutput(type: string): boolean {
   return outputType(type) === 'image'
 }
 

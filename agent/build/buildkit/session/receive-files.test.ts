@@ -30,7 +30,7 @@ test('a reader that is slower than the client gets all of a file, up to the limi
   const sender = folderSender(clientWith([['one ', 'two ', 'three'], ['four']]), 'c', new AbortController().signal)
   using transfer = sender(selectionOf({}), () => undefined)
   await transfer.listed
-  const [first, second] = [transfer.ask(0, 100), transfer.ask(1, 2)]
+  const [first, second] = [transfer.requestContents(0, 100), transfer.requestContents(1, 2)]
   let text = ''
   for (let pieces = await first.next(); pieces !== undefined; pieces = await first.next()) {
     for (let turn = 0; turn < 50; turn++) await setImmediate()

@@ -123,7 +123,7 @@ class Transfer implements FileTransfer {
     this.listed.catch(() => undefined)
   }
 
-  ask(id: number, bytesMax: number): FileContents {
+  requestContents(id: number, bytesMax: number): FileContents {
     const download = new Download(this, id, bytesMax)
     this.#downloads.push(download)
     this.#out.push(make('FilePacket', { type: PACKET.request, id }))

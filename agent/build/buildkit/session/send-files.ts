@@ -21,27 +21,27 @@ export interface FilesToSend {
 /** Writes files into a folder of the client, which asks for the contents of those that differ. */
 export async function sendFiles(
   client: BuildClient,
-  output: number,
+  outputIndex: number,
   { stats, read }: FilesToSend,
   signal: AbortSignal,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const regular = new Map<number, string>()
-  const asked: number[] = []
+  const regularPathsById = new Map<number, string>()
+  const requestedIds: number[] = []
   let isOver = false
   let wake = (): void => undefined
   const packets = async function* (): AsyncIterable<FilePacket> {
     let count = 0
     for await (const stat of stats) {
-      if (isRegularMode(stat.mode)) regular.set(count, stat.path)
+      if (isRegularMode(stat.mode)) regularPathsById.set(count, stat.path)
       count++
       yield make('FilePacket', { type: PACKET.stat, stat })
     }
     yield make('FilePacket', { type: PACKET.stat })
     for (;;) {
-      const id = asked.shift()
+      const id = requestedIds.shift()
       if (id !== undefined) {
-        const path = regular.get(id)
+        const path = regularPathsById.get(id)
         if (path === undefined)
           throw new ShoalError('invalid-argument', 'build-files-failed', `the client asked for file ${id}`)
         for await (const data of read(path)) yield make('FilePacket', { type: PACKET.data, id, data })
@@ -52,7 +52,7 @@ export async function sendFiles(
       } else await new Promise<void>(resolve => (wake = resolve))
     }
   }
-  const metadata = { ...headers, [OUTPUT_HEADER]: String(output) }
+  const metadata = { ...headers, [OUTPUT_HEADER]: String(outputIndex) }
   try {
     for await (const { type, id, data } of client.stream(SEND_FILES, packets(), { metadata, signal })) {
       if (type === PACKET.error)
@@ -61,7 +61,7 @@ export async function sendFiles(
           'build-files-failed',
           `the client could not write: ${Buffer.from(data).toString()}`,
         )
-      if (type === PACKET.request) asked.push(id)
+      if (type === PACKET.request) requestedIds.push(id)
       if (type === PACKET.end) isOver = true
       wake()
     }
@@ -74,14 +74,14 @@ export async function sendFiles(
 /** Sends one file, such as an archive, to the client. */
 export async function sendBytes(
   client: BuildClient,
-  output: number,
+  outputIndex: number,
   bytes: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
   const messages = async function* (): AsyncIterable<{ readonly data: Uint8Array }> {
     for await (const data of bytes) if (data.length > 0) yield { data }
   }
-  const metadata = { [OUTPUT_HEADER]: String(output) }
+  const metadata = { [OUTPUT_HEADER]: String(outputIndex) }
   // The client sends no messages, and ends the call once it has written everything.
   for await (const _message of client.stream(FILE_SEND_RPC.diffCopy, messages(), { metadata, signal })) continue
 }

@@ -52,7 +52,7 @@ export class SmallFiles implements Disposable {
   /** Each path can be read once. */
   async read(path: string, bytesMax: number): Promise<Uint8Array> {
     const file = this.#find(path)
-    return file === undefined ? new Uint8Array() : await this.#transfer.ask(file.id, bytesMax).whole()
+    return file === undefined ? new Uint8Array() : await this.#transfer.requestContents(file.id, bytesMax).whole()
   }
 
   #find(path: string): (ClientFile & { readonly id: number }) | undefined {

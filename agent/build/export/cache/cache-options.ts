@@ -38,7 +38,7 @@ export type CacheTarget =
       /** A full name in a registry, or a folder of the client. */
       readonly name: string
       /** mode=max: also steps whose layers the result lacks. */
-      readonly isAll: boolean
+      readonly exportsAllSteps: boolean
       readonly ignoresErrors: boolean
       readonly compression: Compression
       readonly hasOciTypes: boolean
@@ -67,7 +67,7 @@ export function readCacheTarget({ type, attrs }: BuildExporter): CacheTarget {
   return {
     type,
     name: type === 'local' ? (attrs['dest'] ?? '') : referenceKey(parseReference(ref)),
-    isAll: attrs['mode'] === 'max',
+    exportsAllSteps: attrs['mode'] === 'max',
     ignoresErrors,
     compression: readCompression(attrs),
     hasOciTypes: switchOf(attrs['oci-mediatypes']) ?? true,

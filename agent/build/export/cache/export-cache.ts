@@ -17,7 +17,7 @@ export async function exportCache(
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { type, name, compression } = target
-  const image = cacheImage(target.isAll ? steps : stepsOf(resultLayers, steps), deps.architecture)
+  const image = cacheImage(target.exportsAllSteps ? steps : stepsOf(resultLayers, steps), deps.architecture)
   const describe = (layers: ReadonlyMap<string, PackedLayer>): ImageLayout => {
     const { config, manifest } = imageDocuments(image, layers, target)
     return { top: manifest, manifests: [], blobs: [config] }

@@ -30,10 +30,10 @@ export async function openCache(
   deps: ExportDeps,
   signal: AbortSignal,
 ): Promise<readonly OpenCache[]> {
-  return source.type === 'local' ? inFolder(source, deps, signal) : inImage(source.name, deps, signal)
+  return source.type === 'local' ? openFolderCache(source, deps, signal) : openImageCache(source.name, deps, signal)
 }
 
-async function inImage(name: string, deps: ExportDeps, signal: AbortSignal): Promise<readonly OpenCache[]> {
+async function openImageCache(name: string, deps: ExportDeps, signal: AbortSignal): Promise<readonly OpenCache[]> {
   const { store, registry, client } = deps
   const local = store.find(name)
   const steps = local === undefined ? new Map<string, null>() : stepsIn(await store.configBytes(local.id))
@@ -50,7 +50,7 @@ async function inImage(name: string, deps: ExportDeps, signal: AbortSignal): Pro
   })
 }
 
-function inFolder(
+function openFolderCache(
   { name, digest }: { readonly name: string; readonly digest: string },
   { client, store: { layers } }: ExportDeps,
   signal: AbortSignal,

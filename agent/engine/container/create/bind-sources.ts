@@ -45,18 +45,21 @@ export class BindSources {
 
   /** The host path that a bind of this source mounts now. */
   actual(source: string): string {
-    return SOCKETS.includes(source) ? this.#socket(source) : (this.ownFolder(source) ?? source)
+    return SOCKETS.includes(source) ? this.#socket(source) : (this.redirectedFolder(source) ?? source)
   }
 
   /** The path in our data root that replaces one in dockerd's; undefined if the source stays. */
-  ownFolder(source: string): string | undefined {
+  redirectedFolder(source: string): string | undefined {
     const { dataRoot } = this.#options
-    const below = belowDockerRoot(source, this.#adoptedRoot())
-    if (below === undefined) return undefined
+    const relativePath = belowDockerRoot(source, this.#adoptedRoot())
+    if (relativePath === undefined) return undefined
     // Check no deeper than volumes/NAME, because a network mount below it may hang.
-    const has = (root: string): boolean => this.#fileKindAt(join(root, ...below.split('/', 3))) !== undefined
-    const dockerRoot = source.slice(0, source.length - below.length)
-    return has(dataRoot) && (this.replacesDockerRoot() || !has(dockerRoot)) ? join(dataRoot, below) : undefined
+    const existsUnder = (root: string): boolean =>
+      this.#fileKindAt(join(root, ...relativePath.split('/', 3))) !== undefined
+    const dockerRoot = source.slice(0, source.length - relativePath.length)
+    return existsUnder(dataRoot) && (this.replacesDockerRoot() || !existsUnder(dockerRoot))
+      ? join(dataRoot, relativePath)
+      : undefined
   }
 
   /** Whether binds of dockerd's data root are redirected to ours, even if dockerd's exists. */

@@ -12,7 +12,7 @@ export interface DiscardedLimit {
 
 type Row = readonly [lacks: boolean, warning: string, instead: Asked]
 
-const DISCARDED = 'or the cgroup is not mounted.'
+const OR_NOT_MOUNTED = 'or the cgroup is not mounted.'
 
 /** The requested limits that the kernel does not support. The warnings are those of dockerd 28. */
 export function discardedLimits(requested: Asked, facts: HostFacts): readonly DiscardedLimit[] {
@@ -28,32 +28,32 @@ function memoryRows(requested: Asked, { controllers, cgroupVersion, hasSwapLimit
   return [
     [
       isLimited && !hasMemory,
-      `Your kernel does not support memory limit capabilities ${DISCARDED} Limitation discarded.`,
+      `Your kernel does not support memory limit capabilities ${OR_NOT_MOUNTED} Limitation discarded.`,
       { Memory: 0, MemorySwap: -1 },
     ],
     [
       isLimited && hasMemory && requested.MemorySwap !== -1 && !hasSwapLimit,
-      `Your kernel does not support swap limit capabilities ${DISCARDED} Memory limited without swap.`,
+      `Your kernel does not support swap limit capabilities ${OR_NOT_MOUNTED} Memory limited without swap.`,
       { MemorySwap: -1 },
     ],
     [
       (requested.MemorySwappiness ?? -1) >= 0 && !hasVersion1,
-      `Your kernel does not support memory swappiness capabilities ${DISCARDED} Memory swappiness discarded.`,
+      `Your kernel does not support memory swappiness capabilities ${OR_NOT_MOUNTED} Memory swappiness discarded.`,
       { MemorySwappiness: null },
     ],
     [
       (requested.MemoryReservation ?? 0) > 0 && !hasMemory,
-      `Your kernel does not support memory soft limit capabilities ${DISCARDED} Limitation discarded.`,
+      `Your kernel does not support memory soft limit capabilities ${OR_NOT_MOUNTED} Limitation discarded.`,
       { MemoryReservation: 0 },
     ],
     [
       (requested.KernelMemory ?? 0) > 0,
-      `Your kernel does not support kernel memory limit capabilities ${DISCARDED} Limitation discarded.`,
+      `Your kernel does not support kernel memory limit capabilities ${OR_NOT_MOUNTED} Limitation discarded.`,
       {},
     ],
     [
       (requested.KernelMemoryTCP ?? 0) > 0 && !hasVersion1,
-      `Your kernel does not support kernel memory TCP limit capabilities ${DISCARDED} Limitation discarded.`,
+      `Your kernel does not support kernel memory TCP limit capabilities ${OR_NOT_MOUNTED} Limitation discarded.`,
       { KernelMemoryTCP: 0 },
     ],
     [
@@ -75,12 +75,12 @@ function processorRows(requested: Asked, { controllers }: HostFacts): readonly R
   return [
     [
       (requested.PidsLimit ?? 0) > 0 && !controllers.has('pids'),
-      `Your kernel does not support PIDs limit capabilities ${DISCARDED} PIDs limit discarded.`,
+      `Your kernel does not support PIDs limit capabilities ${OR_NOT_MOUNTED} PIDs limit discarded.`,
       { PidsLimit: null },
     ],
     [
       (requested.CpuShares ?? 0) > 0 && !hasCpu,
-      `Your kernel does not support CPU shares ${DISCARDED} Shares discarded.`,
+      `Your kernel does not support CPU shares ${OR_NOT_MOUNTED} Shares discarded.`,
       { CpuShares: 0 },
     ],
     [
@@ -90,7 +90,7 @@ function processorRows(requested: Asked, { controllers }: HostFacts): readonly R
     ],
     [
       ((requested.CpusetCpus ?? '') !== '' || (requested.CpusetMems ?? '') !== '') && !controllers.has('cpuset'),
-      `Your kernel does not support cpuset ${DISCARDED} Cpuset discarded.`,
+      `Your kernel does not support cpuset ${OR_NOT_MOUNTED} Cpuset discarded.`,
       { CpusetCpus: '', CpusetMems: '' },
     ],
     [(requested.CpuPercent ?? 0) > 0, 'linux does not support CPU percent. Percent discarded.', { CpuPercent: 0 }],
@@ -101,12 +101,12 @@ function blockRows(requested: Asked, { hasBlockWeight }: HostFacts): readonly Ro
   return [
     [
       (requested.BlkioWeight ?? 0) > 0 && !hasBlockWeight,
-      `Your kernel does not support Block I/O weight ${DISCARDED} Weight discarded.`,
+      `Your kernel does not support Block I/O weight ${OR_NOT_MOUNTED} Weight discarded.`,
       { BlkioWeight: 0 },
     ],
     [
       (requested.BlkioWeightDevice ?? []).length > 0 && !hasBlockWeight,
-      `Your kernel does not support Block I/O weight_device ${DISCARDED} Weight-device discarded.`,
+      `Your kernel does not support Block I/O weight_device ${OR_NOT_MOUNTED} Weight-device discarded.`,
       { BlkioWeightDevice: [] },
     ],
   ]

@@ -46,9 +46,9 @@ export function cgroupWrites(
 /** cgroup v1 refuses a memory limit above the memory+swap limit, so the latter is written first when it grows. */
 function memoryWrites(before: HostConfig, after: HostConfig, version: 1 | 2): readonly CgroupWrite[] {
   const limit = after.Memory ?? 0
-  const sum = after.MemorySwap ?? 0
+  const memoryPlusSwap = after.MemorySwap ?? 0
   if (version === 2) {
-    const swap = sum < 0 || limit === 0 ? 'max' : String(Math.max(0, sum - limit))
+    const swap = memoryPlusSwap < 0 || limit === 0 ? 'max' : String(Math.max(0, memoryPlusSwap - limit))
     return [
       { controller: 'memory', file: 'memory.swap.max', text: swap },
       { controller: 'memory', file: 'memory.max', text: limit > 0 ? String(limit) : 'max' },
@@ -59,13 +59,17 @@ function memoryWrites(before: HostConfig, after: HostConfig, version: 1 | 2): re
     file: 'memory.limit_in_bytes',
     text: String(limit > 0 ? limit : -1),
   }
-  const both: CgroupWrite = {
+  const memoryPlusSwapWrite: CgroupWrite = {
     controller: 'memory',
     file: 'memory.memsw.limit_in_bytes',
-    text: String(sum > 0 ? sum : -1),
+    text: String(memoryPlusSwap > 0 ? memoryPlusSwap : -1),
   }
-  const grows = sum < 0 || sum > (before.MemorySwap ?? 0) || (before.Memory ?? 0) === 0
-  return (before.Memory ?? 0) === 0 ? [memory, both] : grows ? [both, memory] : [memory, both]
+  const grows = memoryPlusSwap < 0 || memoryPlusSwap > (before.MemorySwap ?? 0) || (before.Memory ?? 0) === 0
+  return (before.Memory ?? 0) === 0
+    ? [memory, memoryPlusSwapWrite]
+    : grows
+      ? [memoryPlusSwapWrite, memory]
+      : [memory, memoryPlusSwapWrite]
 }
 
 /**

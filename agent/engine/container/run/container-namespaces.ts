@@ -30,7 +30,7 @@ export class ContainerNamespaces {
   async attach(container: Container): Promise<ContainerSandbox> {
     const { networks, roots } = this.#options
     const owner = this.#networkOwner(container)
-    if (owner !== container) return this.#share(container, owner)
+    if (owner !== container) return this.#joinNetworkOf(container, owner)
     const mapped = roots.mapped(container.record)
     return networks.attach(
       networkedContainer(container.record),
@@ -81,11 +81,11 @@ export class ContainerNamespaces {
     return { join: `/proc/${runningPid(this.#options.table, mode.slice('container:'.length))}/ns/user` }
   }
 
-  async #share(container: Container, owner: Container): Promise<ContainerSandbox> {
-    const shown = networkedContainer(owner.record)
-    const isHost = shown.mode === 'host'
+  async #joinNetworkOf(container: Container, owner: Container): Promise<ContainerSandbox> {
+    const networkedOwner = networkedContainer(owner.record)
+    const isHost = networkedOwner.mode === 'host'
     const sandbox = await this.#options.networks.attach(
-      isHost ? shown : { ...networkedContainer(container.record), mode: `container:${owner.id}` },
+      isHost ? networkedOwner : { ...networkedContainer(container.record), mode: `container:${owner.id}` },
     )
     return { ...sandbox, endpoints: {} }
   }
@@ -93,13 +93,13 @@ export class ContainerNamespaces {
   /** The container that owns the network namespace, found by following `container:` modes. */
   #networkOwner(container: Container): Container {
     let owner = container
-    const passed = new Set<Container>()
+    const visited = new Set<Container>()
     for (;;) {
-      passed.add(owner)
+      visited.add(owner)
       const mode = owner.record.hostConfig.NetworkMode ?? ''
       if (!mode.startsWith('container:')) return owner
       owner = this.#options.table.get(mode.slice('container:'.length))
-      if (passed.has(owner)) throw new ShoalError('invalid-argument', 'invalid-config', 'cannot join own network')
+      if (visited.has(owner)) throw new ShoalError('invalid-argument', 'invalid-config', 'cannot join own network')
       if (!isUp(owner.state))
         throw new ShoalError(
           'conflict',

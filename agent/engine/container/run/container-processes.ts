@@ -41,7 +41,7 @@ export interface ContainerProcessesOptions {
 }
 
 /** The file system and namespaces that a process starts in. */
-export type Surroundings = Pick<StartContext, 'rootfs' | 'sandbox' | 'mounts' | 'userns' | 'shm'>
+export type ProcessIsolation = Pick<StartContext, 'rootfs' | 'sandbox' | 'mounts' | 'userns' | 'shm'>
 
 /** Starts the main process of containers, each with a cgroup and a log. */
 export class ContainerProcesses {
@@ -86,14 +86,14 @@ export class ContainerProcesses {
     void this.#options.kernel.cgroups.prepareMove()
   }
 
-  async start(container: Container, surroundings: Surroundings): Promise<Launched> {
+  async start(container: Container, isolation: ProcessIsolation): Promise<Launched> {
     const { table, launcher, logs, kernel, architecture, deviceFolders } = this.#options
     const { record } = container
     const log = await logs.prepare(container)
     this.#options.dockerFiles.add(container.id)
     container.cgroupPath = this.#newCgroupPath(container)
     const input = await planStart(record, {
-      ...surroundings,
+      ...isolation,
       kernel,
       architecture,
       deviceFolders,
@@ -123,7 +123,7 @@ export class ContainerProcesses {
       })
     } catch (error) {
       for (const attachment of attachments) attachment.endOutput()
-      throw error instanceof RuntimeFailed ? await explainFailure(error, surroundings.rootfs, spec.process) : error
+      throw error instanceof RuntimeFailed ? await explainFailure(error, isolation.rootfs, spec.process) : error
     }
   }
 

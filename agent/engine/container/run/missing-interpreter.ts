@@ -58,12 +58,12 @@ async function findProgram(read: ReadStart, { env, cwd }: Command, name: string)
 }
 
 async function readStopped(files: Files, path: string): Promise<string | null | undefined> {
-  const inside = join('/', relative(files.rootfs, resolveInOwnRoot(files.rootfs, path)))
+  const containerPath = join('/', relative(files.rootfs, resolveInOwnRoot(files.rootfs, path)))
   const mount = files.mounts
-    .filter(({ destination }) => `${inside}/`.startsWith(join(destination, '/')))
+    .filter(({ destination }) => `${containerPath}/`.startsWith(join(destination, '/')))
     .toSorted((a, b) => b.destination.length - a.destination.length)[0]
-  if (mount === undefined) return readFromRootfs(join(files.rootfs, inside))
-  const at = await pathIn(mount, inside)
+  if (mount === undefined) return readFromRootfs(join(files.rootfs, containerPath))
+  const at = await hostPathInMount(mount, containerPath)
   if (at === undefined) return undefined
   const found = await stat(at).catch((error: NodeJS.ErrnoException) => error)
   if (found instanceof Error) return isMissing(found) ? null : ''
@@ -100,8 +100,8 @@ function readFromRootfs(path: string): string | null {
   }
 }
 
-async function pathIn(mount: OciMount, inside: string): Promise<string | undefined> {
-  const rest = relative(mount.destination, inside)
+async function hostPathInMount(mount: OciMount, containerPath: string): Promise<string | undefined> {
+  const rest = relative(mount.destination, containerPath)
   const found = join(mount.source, rest)
   // A link inside a mount may lead anywhere in the container.
   const isPlain = mount.type === 'bind' && (rest === '' || (await resolveInRoot(mount.source, rest)) === found)

@@ -27,7 +27,7 @@ export function startOrder<T extends Startable>(
 }
 
 /** Ignores a damaged record here; its own start reports it (D-251). */
-function orNone<T>(read: () => readonly T[]): readonly T[] {
+function emptyOnError<T>(read: () => readonly T[]): readonly T[] {
   try {
     return read()
   } catch {
@@ -40,7 +40,7 @@ export function dependenciesOf<T extends Startable>(
   { hostConfig }: T,
   find: (ref: string) => T | undefined,
 ): readonly T[] {
-  return orNone(() => {
+  return emptyOnError(() => {
     const modes = [hostConfig.NetworkMode, hostConfig.PidMode, hostConfig.IpcMode]
     const refs = [
       ...modes.flatMap(mode => (mode?.startsWith('container:') === true ? [mode.slice('container:'.length)] : [])),
@@ -53,7 +53,7 @@ export function dependenciesOf<T extends Startable>(
 
 /** Static addresses that the user chose. */
 export function fixedAddresses({ endpoints }: Pick<ContainerRecord, 'endpoints'>): readonly string[] {
-  return orNone(() =>
+  return emptyOnError(() =>
     Object.values(endpoints).flatMap(({ IPAMConfig }) =>
       [IPAMConfig?.IPv4Address ?? '', IPAMConfig?.IPv6Address ?? ''].filter(address => address !== ''),
     ),

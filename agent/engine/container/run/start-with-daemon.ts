@@ -34,15 +34,15 @@ export async function startContainersWithDaemon(
     const container = table.find(id)
     if (container === undefined || isUp(container.state)) continue
     const start = (): Promise<void> => startOne(lifecycle, container, lost.has(container))
-    const before = dependenciesOf(container.record, find).flatMap(other => waiting.get(other.id) ?? [])
+    const pendingDependencies = dependenciesOf(container.record, find).flatMap(other => waiting.get(other.id) ?? [])
     const needsPlugin = container.record.mounts.some(
       mount => mount.Type === 'volume' && mount.Name !== undefined && volumes.isOfPlugin(mount.Name),
     )
-    if (before.length === 0 && !needsPlugin) {
+    if (pendingDependencies.length === 0 && !needsPlugin) {
       await start()
       continue
     }
-    const started = Promise.all(before).then(() => turns.run(start))
+    const started = Promise.all(pendingDependencies).then(() => turns.run(start))
     waiting.set(id, started)
     tasks.run('start a container with the daemon', () => started)
   }

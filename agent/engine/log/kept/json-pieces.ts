@@ -21,7 +21,7 @@ const ESCAPED = Uint8Array.from(
 )
 
 /** Receives `bytes[from, to)`, which are valid only during the call. */
-export type OnPiece = (bytes: Buffer, from: number, to: number, isError: boolean, at: Moment) => void
+export type OnPiece = (bytes: Buffer, from: number, to: number, isStderr: boolean, at: Moment) => void
 
 /**
  * Reads complete lines of a json-file log as the monitor writes them (json.c), and skips damaged ones. Their attributes

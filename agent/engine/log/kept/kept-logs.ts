@@ -15,8 +15,8 @@ import { LogArchive, type KeptUsage } from './log-archive.ts'
 import { movedTo, PURGED_FILE, type TaskLog } from './task-log.ts'
 
 /** Holds the folders of removed containers until their logs are compressed. No service can have this name. */
-const WAITING = '.removed'
-const TRIM_MS = 600_000
+const WAITING_FOLDER = '.removed'
+const TRIM_INTERVAL_MS = 600_000
 
 export interface KeptLogSupport {
   /** Read at each use. */
@@ -59,9 +59,11 @@ export class KeptLogs {
   static async open(options: KeptLogsOptions): Promise<KeptLogs> {
     const { root, clock } = options
     // This fails only on a full disk, which must not keep the daemon from starting.
-    await makeDirectory(join(root, WAITING), 0o700).catch(() => undefined)
+    await makeDirectory(join(root, WAITING_FOLDER), 0o700).catch(() => undefined)
     const kept = new KeptLogs(options, await LogArchive.open(root, clock))
-    for (const name of (await readdir(join(root, WAITING)).catch(() => [])).sort((a, b) => Number(a) - Number(b)))
+    for (const name of (await readdir(join(root, WAITING_FOLDER)).catch(() => [])).sort(
+      (a, b) => Number(a) - Number(b),
+    ))
       await kept.#resume(name)
     kept.#startTrimming()
     return kept
@@ -75,7 +77,7 @@ export class KeptLogs {
     const { settings, root, tasks } = this.#options
     const from = dirname(log.files.path)
     if (!keepsLogs(settings()) || !existsSync(from)) return
-    const folder = join(root, WAITING, String(++this.#lastNumber))
+    const folder = join(root, WAITING_FOLDER, String(++this.#lastNumber))
     try {
       mkdirSync(dirname(folder), { recursive: true, mode: 0o700 })
       renameSync(from, folder)
@@ -168,7 +170,7 @@ export class KeptLogs {
   }
 
   async #resume(name: string): Promise<void> {
-    const folder = join(this.#options.root, WAITING, name)
+    const folder = join(this.#options.root, WAITING_FOLDER, name)
     this.#lastNumber = Math.max(this.#lastNumber, Number(name) || 0)
     const log = await this.#options.logIn(folder).catch((error: unknown) => {
       this.#options.logger.error("a removed task's log is lost", { reason: messageOf(error) })
@@ -218,7 +220,7 @@ export class KeptLogs {
     if (this.#isTrimming || this.#archive.services.length === 0) return
     this.#isTrimming = true
     this.#options.tasks.run('trim kept logs', async signal => {
-      for (; ; await this.#options.clock.sleep(TRIM_MS, signal)) await this.trim()
+      for (; ; await this.#options.clock.sleep(TRIM_INTERVAL_MS, signal)) await this.trim()
     })
   }
 

@@ -23,7 +23,7 @@ export class LineSplitter {
   readonly #options: LineSplitterOptions
   readonly #after: Moment
   /** The unfinished lines of standard output and standard error. */
-  readonly #open = [new PartialLine(), new PartialLine()] as const
+  readonly #partialLines = [new PartialLine(), new PartialLine()] as const
   #latest: Moment = { second: 0, ns: 0 }
 
   constructor(builder: BlockBuilder, options: LineSplitterOptions) {
@@ -46,22 +46,23 @@ export class LineSplitter {
 
   /** Flushes lines that lack a final newline. */
   finish(): void {
-    for (const [stream, open] of this.#open.entries()) if (open.length > 0) this.#addOpen(open, stream === 1)
+    for (const [stream, partial] of this.#partialLines.entries())
+      if (partial.length > 0) this.#flushPartial(partial, stream === 1)
   }
 
-  readonly #piece: OnPiece = (bytes, start, end, isError, at) => {
+  readonly #piece: OnPiece = (bytes, start, end, isStderr, at) => {
     const after = this.#after
     if (at.second < after.second || (at.second === after.second && at.ns <= after.ns)) return
     this.#latest = at
-    const open = this.#open[isError ? 1 : 0]
+    const partial = this.#partialLines[isStderr ? 1 : 0]
     for (let from = start; from < end;) {
       const to = this.#lineEnd(bytes, from, end)
-      if (to < end && open.length === 0) this.#add(bytes, from, to, isError)
+      if (to < end && partial.length === 0) this.#add(bytes, from, to, isStderr)
       else {
-        open.append(bytes, from, to)
-        if (to < end) this.#addOpen(open, isError)
-        else if (open.length >= LINE_BYTES_JOINED)
-          this.#addOpen(open, isError, wholeCharactersEnd(open.bytes, open.length))
+        partial.append(bytes, from, to)
+        if (to < end) this.#flushPartial(partial, isStderr)
+        else if (partial.length >= LINE_BYTES_JOINED)
+          this.#flushPartial(partial, isStderr, wholeCharactersEnd(partial.bytes, partial.length))
       }
       from = to + 1
     }
@@ -75,14 +76,14 @@ export class LineSplitter {
     return to
   }
 
-  #addOpen(open: PartialLine, isError: boolean, end = open.length): void {
-    this.#add(open.bytes, 0, end, isError)
-    open.length = open.bytes.copy(open.bytes, 0, end, open.length)
+  #flushPartial(partial: PartialLine, isStderr: boolean, end = partial.length): void {
+    this.#add(partial.bytes, 0, end, isStderr)
+    partial.length = partial.bytes.copy(partial.bytes, 0, end, partial.length)
   }
 
-  #add(bytes: Buffer, from: number, to: number, isError: boolean): void {
+  #add(bytes: Buffer, from: number, to: number, isStderr: boolean): void {
     const hasReturn = this.#options.tty && to > from && bytes[to - 1] === RETURN
-    this.#builder.add(bytes, from, hasReturn ? to - 1 : to, isError, this.#latest)
+    this.#builder.add(bytes, from, hasReturn ? to - 1 : to, isStderr, this.#latest)
   }
 }
 

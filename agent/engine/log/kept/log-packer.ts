@@ -26,7 +26,7 @@ export class LogPacker {
   readonly #deps: LogPackerDeps
   readonly #log: TaskLog
   readonly #signal: AbortSignal
-  #stored: LineTime = EARLIEST
+  #lastStoredTime: LineTime = EARLIEST
 
   constructor(deps: LogPackerDeps, log: TaskLog, signal: AbortSignal) {
     this.#deps = deps
@@ -68,7 +68,7 @@ export class LogPacker {
     let count = 0
     for await (const block of reader.blocks('full')) {
       this.#signal.throwIfAborted()
-      if (++count <= storedBefore) this.#stored = block.last
+      if (++count <= storedBefore) this.#lastStoredTime = block.last
       else batch = await this.#add(batch, block)
       if (bytesOf(batch) < bytesMax) continue
       await this.#store(batch)
@@ -82,12 +82,12 @@ export class LogPacker {
     const limits = this.#deps.limits()
     if (limits.isDiskFull) throw diskFull()
     await this.#deps.archive.append(this.#log.task.service, batch, limits, this.#signal)
-    this.#stored = batch.last
+    this.#lastStoredTime = batch.last
   }
 
   /** Reads the log's last lines. `isAll` is set if no line was skipped. */
   async #readTail(): Promise<{ readonly batch: Batch; readonly isAll: boolean }> {
-    using reader = new TaskLogReader(this.#log, this.#stored)
+    using reader = new TaskLogReader(this.#log, this.#lastStoredTime)
     const isAll = !(await reader.skipTo({ tail: RESCUED_LINES }, this.#signal))
     let batch = emptyBatch({ container: '', blocks: 0 })
     for await (const block of reader.blocks('full')) batch = await this.#add(batch, block)

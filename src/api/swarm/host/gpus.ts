@@ -29,7 +29,7 @@ export function isGpu({ named }: GenericResource): boolean {
 export function isNameOfGpu({ named, aliases }: GenericResource, name: string): boolean {
   const id = gpuIdIn(name) ?? name
   const ids = [gpuIdIn(named), ...(aliases?.split(',') ?? [])]
-  return ids.some(own => own === id || (/^(GPU|MIG)-./.test(id) && own?.startsWith(id) === true))
+  return ids.some(cardId => cardId === id || (/^(GPU|MIG)-./.test(id) && cardId?.startsWith(id) === true))
 }
 
 /** A generic reservation decides the number of cards, because files for Swarm add `gpus: all` to get access to them. */

@@ -15,13 +15,13 @@ const AGE_MIN_MS = 2 * 3_600_000
  * Fraction of its lifetime for which a wildcard certificate covers the hosts under it. If it has not been renewed by
  * then, those hosts get certificates of their own before it expires.
  */
-const COVERS_UNTIL = 0.85
+const WILDCARD_COVER_FRACTION = 0.85
 
 /** A certificate that was just issued may start a little ahead of this clock. */
 const CLOCK_SKEW_MS = 5 * 60_000
 
 /** How early to warn that a user-provided certificate expires, since the user must renew it. */
-const OWN_WARNING_MS = 14 * 24 * 3_600_000
+const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000
 
 /** When to renew: within the CA's suggested window, or else after two thirds (if short-lived, half) of the lifetime. */
 export function renewalTimeMs({ host, notBeforeMs, notAfterMs, renewAtMs }: HttpCertificate): number {
@@ -35,7 +35,7 @@ export function renewalTimeMs({ host, notBeforeMs, notAfterMs, renewAtMs }: Http
 /** Whether the names under this wildcard need no certificates of their own. */
 export function coversNames(wildcard: HttpCertificate | undefined, nowMs: number): boolean {
   if (wildcard === undefined) return false
-  return nowMs < wildcard.notBeforeMs + (wildcard.notAfterMs - wildcard.notBeforeMs) * COVERS_UNTIL
+  return nowMs < wildcard.notBeforeMs + (wildcard.notAfterMs - wildcard.notBeforeMs) * WILDCARD_COVER_FRACTION
 }
 
 export function isFromOtherDirectory(certificate: HttpCertificate, directory: string): boolean {
@@ -81,7 +81,7 @@ export function isNotYetValid({ notBeforeMs }: Validity, nowMs: number): boolean
 
 /** Also true once the certificate has expired. */
 export function isExpiringSoon({ notBeforeMs, notAfterMs }: Validity, nowMs: number): boolean {
-  return notAfterMs - nowMs <= Math.min(OWN_WARNING_MS, (notAfterMs - notBeforeMs) / 3)
+  return notAfterMs - nowMs <= Math.min(EXPIRY_WARNING_MS, (notAfterMs - notBeforeMs) / 3)
 }
 
 /** Why a certificate is not valid now, such as "expired at …"; undefined if it is valid. */

@@ -102,11 +102,11 @@ export const DNS_PROVIDERS: readonly string[] = Object.keys(PROVIDERS)
  */
 export function readDnsCredentials(provider: string, file: Uint8Array): Readonly<Record<string, string>> | string {
   if (!DNS_PROVIDERS.includes(provider)) return `the DNS provider ${provider} is not supported`
-  const own = (PROVIDERS[provider] ?? '').split(', ').flatMap(group => {
+  const providerVariables = (PROVIDERS[provider] ?? '').split(', ').flatMap(group => {
     const [prefix = '', ...names] = group.split(' ')
     return [...names, ...TIMINGS].map(name => prefix + name)
   })
-  const allowed = [...own, 'LEGO_DISABLE_CNAME_SUPPORT']
+  const allowed = [...providerVariables, 'LEGO_DISABLE_CNAME_SUPPORT']
   const text = decodeCommented(file)
   if (typeof text !== 'string') return `line ${text.line} is not UTF-8 or UTF-16; save the file as UTF-8`
   const variables: Record<string, string> = {}

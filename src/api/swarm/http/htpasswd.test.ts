@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { htpasswdLines, readHtpasswd, savedText, unusableLines } from './htpasswd.ts'
+import { htpasswdLines, readHtpasswd, decodeTextFile, unusableLines } from './htpasswd.ts'
 
 const BCRYPT = '$2y$12$abcdefghijklmnopqrstuuqflPDzB6gcMhKa1rZqKiun2YGL5sa2u'
 
@@ -34,7 +34,7 @@ test('a file is read as editors save it, and lines without a login are told by n
   const lines = [...names.map(name => `${name}:${BCRYPT} \t`), '', `a\tb:${BCRYPT}`, 'plain:secret']
   for (const end of ['\n', '\r\n', '\r'])
     for (const encoding of ['utf8', 'utf16le'] as const) {
-      const read = htpasswdLines(savedText(Buffer.from(`\ufeff${lines.join(end)}`, encoding)))
+      const read = htpasswdLines(decodeTextFile(Buffer.from(`\ufeff${lines.join(end)}`, encoding)))
       assert.deepEqual(
         readHtpasswd(read),
         names.map(name => ({ name, hash: BCRYPT })),

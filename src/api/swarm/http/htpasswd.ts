@@ -4,7 +4,7 @@ export interface HtpasswdUser {
 }
 
 /** The text of a file in UTF-8, or in UTF-16 as PowerShell saves it. */
-export function savedText(data: Uint8Array = new Uint8Array()): string {
+export function decodeTextFile(data: Uint8Array = new Uint8Array()): string {
   return new TextDecoder(data[0] === 0xff && data[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(data)
 }
 
@@ -13,7 +13,7 @@ export function htpasswdLines(text: string): readonly string[] {
 }
 
 /** Leading whitespace and a byte order mark are ignored. */
-export function isComment(line: string): boolean {
+export function isBlankOrComment(line: string): boolean {
   return /^\s*(?:#|$)/.test(line)
 }
 
@@ -26,13 +26,14 @@ export function readHtpasswd(lines: readonly string[]): readonly HtpasswdUser[] 
 
 /** Numbers of the lines, from 1, that are neither comments nor users who can log in. */
 export function unusableLines(lines: readonly string[]): readonly number[] {
-  return lines.flatMap((line, at) => (isComment(line) || userOf(line) !== undefined ? [] : [at + 1]))
+  return lines.flatMap((line, at) => (isBlankOrComment(line) || userOf(line) !== undefined ? [] : [at + 1]))
 }
 
 /** RFC 7617 allows no control characters in a name. */
 function userOf(line: string): HtpasswdUser | undefined {
   const [name = '', hash = ''] = line.trim().split(':', 2)
-  if (isComment(line) || name === '' || /[\u0000-\u001f\u007f]/.test(name) || !isCheckable(hash)) return undefined
+  if (isBlankOrComment(line) || name === '' || /[\u0000-\u001f\u007f]/.test(name) || !isCheckable(hash))
+    return undefined
   return { name, hash }
 }
 

@@ -3,7 +3,7 @@ import { parseIp, parseIpSubnet } from '../../../base/ip-address.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import type { StickyCookie } from './http-route.ts'
-import { BCRYPT_COST_MAX, htpasswdLines, isCheckable, isComment } from './htpasswd.ts'
+import { BCRYPT_COST_MAX, htpasswdLines, isCheckable, isBlankOrComment } from './htpasswd.ts'
 
 export interface Label {
   readonly name: string
@@ -154,8 +154,8 @@ export function readUsers(label: Label): readonly string[] {
   const lines = htpasswdLines(label.value.trim())
   const users = lines
     // In a single-line value, a comment ends at the next comma, like any other entry.
-    .flatMap(line => (lines.length > 1 && isComment(line) ? [] : listOf(line)))
-    .filter(user => !isComment(user))
+    .flatMap(line => (lines.length > 1 && isBlankOrComment(line) ? [] : listOf(line)))
+    .filter(user => !isBlankOrComment(user))
     .map(user => (user.includes(':$$') ? user.replaceAll('$$', () => '$') : user))
   const wrong = users.find(user => {
     const colon = user.indexOf(':')

@@ -14,9 +14,9 @@ const NO_HTTPS_ROUTER = 'it redirects to HTTPS, and no router is there; add one 
  * @throws ShoalError `invalid-spec` if routers contradict each other, or all redirect to HTTPS and none serves it
  */
 export function joinFronts(fronts: readonly Front[], report: LabelReport): readonly HttpRoute[] {
-  const routes = [...groupBy(fronts, ({ host }) => host).values()].flatMap(ofHost =>
-    [...groupBy(ofHost, ({ path, exact }) => `${exact ? '=' : ''}${path}`).values()].flatMap(
-      group => joinGroup(group, ofHost, report) ?? [],
+  const routes = [...groupBy(fronts, ({ host }) => host).values()].flatMap(hostRouters =>
+    [...groupBy(hostRouters, ({ path, exact }) => `${exact ? '=' : ''}${path}`).values()].flatMap(
+      group => joinGroup(group, hostRouters, report) ?? [],
     ),
   )
   const [first] = fronts
@@ -28,28 +28,28 @@ function isSecure({ serves }: Front): boolean {
   return serves === 'secure'
 }
 
-function joinGroup(group: readonly Front[], ofHost: readonly Front[], report: LabelReport): HttpRoute | undefined {
-  const isHostSecured = ofHost.some(isSecure)
-  const secure = highest(group.filter(isSecure), report)
-  const open = group.filter(front => !isSecure(front) && !isReplaced(front, isHostSecured, report))
+function joinGroup(group: readonly Front[], hostRouters: readonly Front[], report: LabelReport): HttpRoute | undefined {
+  const isHostSecured = hostRouters.some(isSecure)
+  const secure = highestPriority(group.filter(isSecure), report)
+  const plainRouters = group.filter(front => !isSecure(front) && !isReplacedByRedirect(front, isHostSecured, report))
   if (secure !== undefined) {
-    const plain = highest(open, report, 'beside HTTPS') ?? redirectAbove(secure, ofHost)
-    return { ...placeOf(secure), ...secure.target, tls: 'auto', ...plainPart(secure, plain, report) }
+    const plain = highestPriority(plainRouters, report, 'beside HTTPS') ?? coveringRedirect(secure, hostRouters)
+    return { ...hostAndPathOf(secure), ...secure.target, tls: 'auto', ...plainPart(secure, plain, report) }
   }
-  const [redirecting, serving] = ['redirect', 'plain'].map(kind => open.filter(({ serves }) => serves === kind))
-  const plain = highest(serving ?? [], report)
+  const [redirecting, serving] = ['redirect', 'plain'].map(kind => plainRouters.filter(({ serves }) => serves === kind))
+  const plain = highestPriority(serving ?? [], report)
   if (plain !== undefined || !isHostSecured)
     for (const { label } of redirecting ?? []) report.unsupported(label, NO_HTTPS_ROUTER)
-  return plain === undefined ? undefined : { ...placeOf(plain), ...plain.target, tls: 'off', redirect: false }
+  return plain === undefined ? undefined : { ...hostAndPathOf(plain), ...plain.target, tls: 'off', redirect: false }
 }
 
-function placeOf({ host, path, exact }: Front): Pick<HttpRoute, 'host' | 'path' | 'exact'> {
+function hostAndPathOf({ host, path, exact }: Front): Pick<HttpRoute, 'host' | 'path' | 'exact'> {
   return { host, path, ...(exact ? { exact } : {}) }
 }
 
 /** The plain HTTP router with the longest matching prefix, if it redirects. One router often redirects a whole host. */
-function redirectAbove({ path }: Front, ofHost: readonly Front[]): Front | undefined {
-  const [nearest] = ofHost
+function coveringRedirect({ path }: Front, hostRouters: readonly Front[]): Front | undefined {
+  const [nearest] = hostRouters
     .filter(front => !isSecure(front) && !front.exact && path.startsWith(front.path))
     .sort((a, b) => b.path.length - a.path.length)
   return nearest?.serves === 'redirect' ? nearest : undefined
@@ -80,7 +80,7 @@ function plainPart(
  * Whether a router with undefined middlewares is replaced by a redirect to HTTPS. Many stacks define their redirect
  * middleware in the labels of Traefik's own service.
  */
-function isReplaced({ missing, label }: Front, isHostSecured: boolean, report: LabelReport): boolean {
+function isReplacedByRedirect({ missing, label }: Front, isHostSecured: boolean, report: LabelReport): boolean {
   if (missing === undefined) return false
   if (!isHostSecured) throw missing
   report.note(label, 'plain HTTP is redirected to HTTPS, as its middlewares are not in these labels')
@@ -92,7 +92,7 @@ function isReplaced({ missing, label }: Front, isHostSecured: boolean, report: L
  * priority label: rule length does not settle the conflict.
  * @param place set for plain HTTP routers beside an HTTPS router, whose protection plainPart() checks instead
  */
-function highest(fronts: readonly Front[], report: LabelReport, place?: 'beside HTTPS'): Front | undefined {
+function highestPriority(fronts: readonly Front[], report: LabelReport, place?: 'beside HTTPS'): Front | undefined {
   const isServing = ({ serves }: Front): number => Number(serves !== 'redirect')
   const [first, ...others] = fronts.toSorted(
     (a, b) => b.priority.value - a.priority.value || isServing(a) - isServing(b),

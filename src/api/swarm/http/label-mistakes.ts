@@ -6,7 +6,7 @@ import { isKnownName, isOwnLabel, PREFIX } from './own-names.ts'
 import { readHttpRoutes, replacesTraefik } from './read-http-routes.ts'
 
 const MISTAKES_SHOWN = 10
-const PREFIXES = /^shoal\.http\.(?:routes\.[\w-]+\.)?(?:path|strip)$/
+const PATH_PREFIX_LABEL = /^shoal\.http\.(?:routes\.[\w-]+\.)?(?:path|strip)$/
 
 export interface LabelMistake {
   readonly message: string
@@ -18,14 +18,17 @@ export function labelMistakes(spec: ServiceSpec): readonly LabelMistake[] {
   const labels = spec.annotations?.labels ?? {}
   return [
     ...(replacesTraefik(labels) ? [REPLACED] : []),
-    ...misplacedMistake(Object.keys(misplaced(spec))),
-    ...Object.entries(labels).flatMap(([name, value]) => [...misspelt(name), ...starred(name, value)]),
+    ...misplacedMistake(Object.keys(misplacedLabels(spec))),
+    ...Object.entries(labels).flatMap(([name, value]) => [
+      ...misspeltMistake(name),
+      ...wildcardPathMistake(name, value),
+    ]),
   ].slice(0, MISTAKES_SHOWN)
 }
 
 /** The host names that the service would have if its labels were spelled and placed right. */
 export function meantHosts(spec: ServiceSpec): readonly string[] {
-  const labels = Object.entries({ ...misplaced(spec), ...spec.annotations?.labels })
+  const labels = Object.entries({ ...misplacedLabels(spec), ...spec.annotations?.labels })
   const meant = Object.fromEntries(labels.map(([name, value]) => [meantName(name) ?? name, value]))
   const read = orReason(() => readHttpRoutes(meant, { ports: [80] }))
   return typeof read === 'string' ? [] : read.routes.map(({ host }) => host)
@@ -37,7 +40,7 @@ const REPLACED: LabelMistake = {
 }
 
 /** Ingress labels that are set on the containers, but not on the service. */
-function misplaced({ annotations, task }: ServiceSpec): Labels {
+function misplacedLabels({ annotations, task }: ServiceSpec): Labels {
   return Object.fromEntries(
     Object.entries(task?.container?.labels ?? {}).filter(
       ([name, value]) =>
@@ -59,7 +62,7 @@ function misplacedMistake([first, ...others]: readonly string[]): readonly Label
   ]
 }
 
-function misspelt(name: string): readonly LabelMistake[] {
+function misspeltMistake(name: string): readonly LabelMistake[] {
   const meant = meantName(name)
   if (meant === undefined) return []
   return [{ message: `label ${shown(name)} has no effect`, remedy: `did you mean ${shown(meant)}?` }]
@@ -81,8 +84,8 @@ function resembles(text: string, word: string): boolean {
   return sorted(text) === sorted(word) || similar(text.toLowerCase(), [word], 1) !== undefined
 }
 
-function starred(name: string, value: string): readonly LabelMistake[] {
-  const path = PREFIXES.test(name) ? listOf(value).find(each => each.includes('*')) : undefined
+function wildcardPathMistake(name: string, value: string): readonly LabelMistake[] {
+  const path = PATH_PREFIX_LABEL.test(name) ? listOf(value).find(each => each.includes('*')) : undefined
   if (path === undefined) return []
   return [
     {

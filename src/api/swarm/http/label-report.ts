@@ -45,7 +45,7 @@ export class LabelReport {
     }
   }
 
-  with(routes: readonly HttpRoute[]): HttpRoutes {
+  toResult(routes: readonly HttpRoute[]): HttpRoutes {
     return {
       routes,
       warnings: [...this.#warnings],

@@ -35,9 +35,9 @@ import { readOwnTransport } from './own-transport.ts'
 export function readOwnLabels(labels: Labels, port: number | undefined, report: LabelReport): readonly HttpRoute[] {
   const routes: HttpRoute[] = []
   for (const set of labelSets(labels, report)) {
-    const own = readSet(set, port, ROUTES_MAX - routes.length, report)
-    refuseOverlap(set, own, routes)
-    routes.push(...own)
+    const setRoutes = readSet(set, port, ROUTES_MAX - routes.length, report)
+    refuseOverlap(set, setRoutes, routes)
+    routes.push(...setRoutes)
   }
   return routes
 }
@@ -53,13 +53,13 @@ function readSet(
   const paths = read('path', readPaths) ?? ['/']
   const tls = read('tls', readTls) ?? 'auto'
   if (tls === 'auto') for (const host of hosts.names) checkCertifiable(hosts.label, host, report)
-  const ownPort = read('port', readPort) ?? port
-  if (ownPort === undefined)
+  const taskPort = read('port', readPort) ?? port
+  if (taskPort === undefined)
     throw invalidSpec(
       `label ${set.prefix}port is missing; add it with the port on which the tasks listen, such as 8080`,
     )
   const redirect = (read('redirect', readRedirect) ?? true) && tls !== 'off'
-  const common = { port: ownPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
+  const common = { port: taskPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
   const settings = readOwnSettings(set, report)
   const transport = readOwnTransport(read, common.protocol)
   const sticky = read('sticky', label => readSticky(label, redirect))
@@ -67,7 +67,7 @@ function readSet(
   const names = withWww(hosts, www)
   if (names.length * paths.length > routesLeft)
     throw badLabelText(hosts.label, `a service has at most ${ROUTES_MAX} routes`)
-  return names.flatMap(({ host, leaves }) =>
+  return names.flatMap(({ host, onlyRedirects }) =>
     paths.map(path => ({
       host,
       path,
@@ -75,15 +75,15 @@ function readSet(
       ...transport,
       middlewares: ownMiddlewares({
         ...settings,
-        www: leaves ? www : undefined,
+        www: onlyRedirects ? www : undefined,
         sticky: sticky === undefined ? undefined : stickyCookie(sticky, path),
       }),
     })),
   )
 }
 
-function refuseOverlap({ prefix }: OwnLabelSet, own: readonly HttpRoute[], earlier: readonly HttpRoute[]): void {
-  for (const { host, path, tls } of own)
+function refuseOverlap({ prefix }: OwnLabelSet, setRoutes: readonly HttpRoute[], earlier: readonly HttpRoute[]): void {
+  for (const { host, path, tls } of setRoutes)
     for (const other of earlier.filter(route => route.host === host)) {
       if (normalPath(other.path) === normalPath(path))
         throw badLabelText(
@@ -115,13 +115,13 @@ function readHosts(set: OwnLabelSet): Hosts {
 function withWww(
   { label, names }: Hosts,
   www: 'add' | 'drop' | undefined,
-): readonly { readonly host: string; readonly leaves: boolean }[] {
-  if (www === undefined) return names.map(host => ({ host, leaves: false }))
+): readonly { readonly host: string; readonly onlyRedirects: boolean }[] {
+  if (www === undefined) return names.map(host => ({ host, onlyRedirects: false }))
   const bare = new Set(names.map(name => name.replace(/^www\./, '')))
   const wildcard = names.find(name => name.startsWith('*.'))
   if (wildcard !== undefined) throw badLabelText(label, `${PREFIX}www is not for wildcards such as ${wildcard}`)
   return [...bare].flatMap(name => [
-    { host: name, leaves: www === 'add' },
-    { host: `www.${name}`, leaves: www === 'drop' },
+    { host: name, onlyRedirects: www === 'add' },
+    { host: `www.${name}`, onlyRedirects: www === 'drop' },
   ])
 }

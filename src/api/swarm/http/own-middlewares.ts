@@ -61,7 +61,7 @@ export function readOwnSettings(set: OwnLabelSet, report: LabelReport): OwnSetti
 }
 
 function readForwardAuth(set: OwnLabelSet, report: LabelReport): ForwardAuth | undefined {
-  const address = set.parentOf('forward-auth', ['forward-auth-headers'])
+  const address = set.requireIfRefined('forward-auth', ['forward-auth-headers'])
   if (address === undefined) return undefined
   const passed = set.read('forward-auth-headers', label => listOf(label.value).map(name => readHeaderName(label, name)))
   return { address: readForwardAuthUrl(address, report), responseHeaders: passed ?? [] }

@@ -54,7 +54,7 @@ export class OwnLabelSet {
    * Returns the label `name`, if set.
    * @throws ShoalError `invalid-spec` if it is absent, but a label in `refining` is set
    */
-  parentOf(name: Name, refining: readonly Name[]): Label | undefined {
+  requireIfRefined(name: Name, refining: readonly Name[]): Label | undefined {
     const parent = this.label(name)
     const orphan = refining.map(each => this.label(each)).find(label => label?.name.startsWith(this.prefix) === true)
     if (parent === undefined && orphan !== undefined)

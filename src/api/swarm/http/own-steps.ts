@@ -31,7 +31,7 @@ const ORDER: readonly HttpStep['kind'][] = [
   ...(['responseHeaders', 'allow', 'cors', 'maintenance', 'rate', 'bodyMax', 'redirectPaths'] as const),
   ...(['auth', 'forwardAuth', 'strip', 'requestHeaders', 'compress'] as const),
 ]
-const SHARED: readonly HttpStep['kind'][] = ['allow', 'rate', 'bodyMax', 'auth', 'forwardAuth']
+const PROTECTING_STEPS: readonly HttpStep['kind'][] = ['allow', 'rate', 'bodyMax', 'auth', 'forwardAuth']
 
 export function ownMiddlewares(settings: OwnSettings): HttpMiddlewares {
   const { www, sticky, weight } = settings
@@ -75,7 +75,7 @@ export function sharedSteps([first, ...others]: readonly HttpMiddlewares[]): rea
   const steps = [...(first?.steps ?? [])]
   if (others.length === 0) return steps
   for (const step of others.flatMap(({ steps = [] }) => steps))
-    if (SHARED.includes(step.kind) && !steps.some(known => isDeepStrictEqual(known, step))) steps.push(step)
+    if (PROTECTING_STEPS.includes(step.kind) && !steps.some(known => isDeepStrictEqual(known, step))) steps.push(step)
   const [strictest] = steps
     .filter(step => step.kind === 'rate')
     .sort((a, b) => a.requests / a.periodMs - b.requests / b.periodMs)

@@ -48,13 +48,13 @@ export function findExposure(
     ? `If that is intended, first remove the protection in an update with the label ${DROPS_PROTECTION}=true`
     : `Deploy that service with the protection, or give it the label ${DROPS_PROTECTION}=true`
   for (const [key, holders] of old) {
-    const had = guardsOf(holders)
+    const oldGuards = guardsOf(holders)
     const [first] = holders
-    if (first === undefined || had.length === 0) continue
+    if (first === undefined || oldGuards.length === 0) continue
     const same = next.get(key)
     for (const heirs of same ? [same] : heirsByHost(first.route, claims, added, each => isSuccessorOf(first, each))) {
-      const lost = had.find(guard => !guardsOf(heirs).includes(guard))
-      const heir = heirs.find(({ service, route }) => !permittingIds.has(service.id) && !isRedirect(route))
+      const lost = oldGuards.find(guard => !guardsOf(heirs).includes(guard))
+      const heir = heirs.find(({ service, route }) => !permittingIds.has(service.id) && !isWwwRedirect(route))
       if (lost !== undefined && heir !== undefined)
         return (
           `${first.route.host}${first.route.path} would lose its ${lost}: ` +
@@ -62,9 +62,11 @@ export function findExposure(
         )
     }
   }
-  const known = new Set(before.services.filter(each => internalLabel(each, before.cluster, routes)).map(({ id }) => id))
+  const alreadyFlaggedIds = new Set(
+    before.services.filter(each => internalLabel(each, before.cluster, routes)).map(({ id }) => id),
+  )
   for (const service of after.services) {
-    const label = known.has(service.id) ? undefined : internalLabel(service, after.cluster, routes)
+    const label = alreadyFlaggedIds.has(service.id) ? undefined : internalLabel(service, after.cluster, routes)
     if (label !== undefined)
       return `service ${service.spec?.annotations?.name ?? ''}: ${Object.values(internalNote(label)).join('; ')}`
   }
@@ -82,7 +84,7 @@ export function protectionNotes(
   const notes = [
     ...(label === undefined ? [] : [internalNote(label)]),
     ...bypassNotes(service, served),
-    ...agreementNotes(service, served),
+    ...dropsProtectionNotes(service, served),
   ]
   if (!served.some(lacksVerifyLabel)) return notes
   const what = 'the certificate of its tasks or its authentication service'
@@ -111,7 +113,7 @@ function bypassNotes({ spec }: Service, served: readonly HttpRoute[]): readonly 
     }))
 }
 
-function agreementNotes(service: Service, served: readonly HttpRoute[]): readonly Note[] {
+function dropsProtectionNotes(service: Service, served: readonly HttpRoute[]): readonly Note[] {
   if (!permitsExposure(service) || served.every(route => guardsOf([{ route }]).length === 0)) return []
   return [
     {
@@ -131,10 +133,10 @@ function internalNote(label: string): Note {
 /** The label that assigns a served, unguarded service to an internal Traefik. */
 function internalLabel(service: Service, cluster: Cluster | undefined, routes: ServiceRoutes): string | undefined {
   const labels = service.spec?.annotations?.labels ?? {}
-  const isOpen = (route: HttpRoute): boolean => guardsOf([{ route }]).length === 0 && !isRedirect(route)
+  const isUnprotected = (route: HttpRoute): boolean => guardsOf([{ route }]).length === 0 && !isWwwRedirect(route)
   if (
     !hasHttpIngress(cluster) ||
-    !routes.served(service, cluster).some(isOpen) ||
+    !routes.served(service, cluster).some(isUnprotected) ||
     hasOwnHost(labels) ||
     permitsExposure(service)
   )
@@ -217,6 +219,6 @@ function guardsOf(claims: readonly Pick<Claim, 'route'>[]): readonly string[] {
     )
 }
 
-function isRedirect({ middlewares }: HttpRoute): boolean {
+function isWwwRedirect({ middlewares }: HttpRoute): boolean {
   return middlewares.steps?.[0]?.kind === 'www'
 }

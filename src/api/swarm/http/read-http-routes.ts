@@ -40,11 +40,12 @@ export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}
   const onlyPort = others.length === 0 ? port : undefined
   const report = new LabelReport()
   if (!hasOwnLabels(labels))
-    return report.with(hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort, report) : [])
-  if (!hasOwnHost(labels) && hasTraefikRouters(labels)) return report.with(readWithAdditions(labels, onlyPort, report))
+    return report.toResult(hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort, report) : [])
+  if (!hasOwnHost(labels) && hasTraefikRouters(labels))
+    return report.toResult(readWithAdditions(labels, onlyPort, report))
   const routes = readOwnLabels(labels, onlyPort, report)
   if (hasTraefikRoutes(labels)) checkReplaced(labels, routes, report)
-  return report.with(routes)
+  return report.toResult(routes)
 }
 
 /** Whether Traefik's labels define routes, but `shoal.http.*` labels override them. */
@@ -64,9 +65,9 @@ function hasOwnLabels(labels: Labels): boolean {
 function checkReplaced(labels: Labels, routes: readonly HttpRoute[], report: LabelReport): void {
   const names = Object.keys(labels).map(name => name.replace(/^(shoal\.http)\.routes\.[^.]+/, '$1'))
   for (const [rest, label] of labelsUnder(labels, 'traefik.http.middlewares.'))
-    for (const [kinds, own] of PROTECTION)
-      if (kinds.test(rest) && !names.includes(own))
-        throw badLabelText(label, `without effect beside labels of shoal.http; add ${own}, or leave it out`)
+    for (const [kinds, shoalLabel] of PROTECTION)
+      if (kinds.test(rest) && !names.includes(shoalLabel))
+        throw badLabelText(label, `without effect beside labels of shoal.http; add ${shoalLabel}, or leave it out`)
   const hosts = new Set(routes.map(({ host }) => host))
   for (const [rest, label] of labelsUnder(labels, 'traefik.http.routers.')) {
     const matches = rest.endsWith('.rule') ? orReason(() => readTraefikRule(label)) : []

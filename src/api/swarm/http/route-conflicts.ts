@@ -28,11 +28,11 @@ export function takesOver({ takesFrom }: RoutedService, other: RoutedService): b
  * takes over.
  */
 export function routeConflicts(service: RoutedService, others: Iterable<RoutedService>): readonly string[] {
-  const own = new Map(service.routes.map(route => [routeKey(route), route]))
+  const routesByKey = new Map(service.routes.map(route => [routeKey(route), route]))
   return [...others].flatMap(other => {
     if (takesOver(service, other) !== takesOver(other, service)) return []
     return other.routes.flatMap(taken => {
-      const route = own.get(routeKey(taken))
+      const route = routesByKey.get(routeKey(taken))
       if (route === undefined || canShare(route, taken)) return []
       return takesOver(other, service)
         ? `service ${other.name} takes ${route.host}${route.path} from this one; to take it back, remove ${other.name}`

@@ -24,8 +24,8 @@ export function middlewareNames({
 
 /** Whether `one` lets clients in that `other` keeps out. */
 export function lacksGuardOf(one: HttpMiddlewares, other: HttpMiddlewares): boolean {
-  const own = guardsOf(one)
-  return guardsOf(other).some(guard => !own.some(each => isDeepStrictEqual(each, guard)))
+  const present = guardsOf(one)
+  return guardsOf(other).some(guard => !present.some(each => isDeepStrictEqual(each, guard)))
 }
 
 /** A route's access controls, without the options that only affect responses. */

@@ -99,12 +99,12 @@ function holderOf(claims: readonly Claim[], wildcard: readonly Claim[]): Claim {
   if (wildcardHolder === undefined || sourceOf(wildcardHolder.route) === sourceOf(first.route)) return first
   const sinceMs = timeOf(first.service.times, certificateKey(first.route))
   const prefixes = claims.flatMap(({ route }) => (route.exact === true ? [] : [normalPath(route.path)]))
-  const wasFirst = wildcard.some(
+  const wasWildcardFirst = wildcard.some(
     ({ service: { times }, route }) =>
       Math.max(timeOf(times, routeKey(route)), timeOf(times, certificateKey(route))) < sinceMs &&
       !prefixes.some(prefix => normalPath(route.path).startsWith(prefix)),
   )
-  return wasFirst ? wildcardHolder : first
+  return wasWildcardFirst ? wildcardHolder : first
 }
 
 /** The certificate source as written in the `tls` label, with secret names in lower case for comparison. */

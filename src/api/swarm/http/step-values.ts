@@ -115,10 +115,10 @@ export function replacementOf(label: Label): string {
   return label.value.trim().replaceAll('$$', () => '$')
 }
 
-function percentEncoded(text: string, also: string): string {
+function percentEncoded(text: string, extraCharacters: string): string {
   return text
     .replaceAll(/\p{Cs}/gu, '\ufffd')
     .replaceAll(/[^\w]/gu, found =>
-      /[\x21-\x7e]/.test(found) && !also.includes(found) ? found : encodeURIComponent(found),
+      /[\x21-\x7e]/.test(found) && !extraCharacters.includes(found) ? found : encodeURIComponent(found),
     )
 }

@@ -19,10 +19,10 @@ export function withAdoptedPlacement(spec: ServiceSpec, current: ServiceSpec | u
   const { annotations, task } = spec
   if (added === undefined || annotations === undefined || ADOPTED_PLACEMENT_LABEL in annotations.labels) return spec
   if (task === undefined || (task.container?.mounts ?? []).length === 0) return spec
-  const own = task.placement?.constraints ?? []
-  const namesNode = own.some(text => /^\s*node\.(hostname|id)\s*==/.test(text))
+  const fileConstraints = task.placement?.constraints ?? []
+  const namesNode = fileConstraints.some(text => /^\s*node\.(hostname|id)\s*==/.test(text))
   const pins = (current?.task?.placement?.constraints ?? []).filter(
-    text => !namesNode && added.includes(text) && !own.includes(text),
+    text => !namesNode && added.includes(text) && !fileConstraints.includes(text),
   )
   const follow =
     added.includes(FOLLOW_LABEL) && !(FOLLOW_LABEL in annotations.labels)
@@ -35,6 +35,6 @@ export function withAdoptedPlacement(spec: ServiceSpec, current: ServiceSpec | u
     ...(follow && { [FOLLOW_LABEL]: follow }),
     [ADOPTED_PLACEMENT_LABEL]: kept.join(),
   }
-  const placement = { ...(task.placement ?? make('Placement', {})), constraints: [...own, ...pins] }
+  const placement = { ...(task.placement ?? make('Placement', {})), constraints: [...fileConstraints, ...pins] }
   return { ...spec, annotations: { ...annotations, labels }, task: { ...task, placement } }
 }

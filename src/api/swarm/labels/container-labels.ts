@@ -4,8 +4,8 @@ import type { Labels } from './label-values.ts'
 
 /** `shoal.*` labels that are set only on the containers, where they have no effect. */
 export function misplacedLabels(spec: ServiceSpec | undefined): readonly string[] {
-  const own = { ...spec?.annotations?.labels, ...portLabelsOf(spec) }
-  return Object.keys(spec?.task?.container?.labels ?? {}).filter(key => key.startsWith('shoal.') && !(key in own))
+  const effective = { ...spec?.annotations?.labels, ...portLabelsOf(spec) }
+  return Object.keys(spec?.task?.container?.labels ?? {}).filter(key => key.startsWith('shoal.') && !(key in effective))
 }
 
 export function misplacedText(label: string): string {

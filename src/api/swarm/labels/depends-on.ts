@@ -68,9 +68,9 @@ function readDependency(labels: Labels, part: string): ServiceDependency {
  */
 export function firstToStop<T>(all: readonly T[], serviceOf: (each: T) => Annotations | undefined): readonly T[] {
   const needed = new Set(all.flatMap(each => dependenciesOf(serviceOf(each))))
-  const free = all.filter(each => !needed.has(serviceOf(each)?.name ?? ''))
+  const withoutDependents = all.filter(each => !needed.has(serviceOf(each)?.name ?? ''))
   // Tasks of different versions can form a dependency cycle. Then all stop together.
-  return free.length > 0 ? free : all
+  return withoutDependents.length > 0 ? withoutDependents : all
 }
 
 function dependenciesOf(service: Annotations | undefined): readonly string[] {

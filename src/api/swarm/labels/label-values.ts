@@ -10,9 +10,9 @@ const TRUE = /^(?:1|t|T|TRUE|true|True)$/
 const FALSE = /^(?:0|f|F|FALSE|false|False)$/
 
 /** @throws ShoalError `invalid-spec` unless the value is true or false */
-export function flagLabel(labels: Labels, name: string, absent: boolean): boolean {
+export function flagLabel(labels: Labels, name: string, defaultValue: boolean): boolean {
   const text = labels[name]?.trim()
-  if (text === undefined) return absent
+  if (text === undefined) return defaultValue
   if (TRUE.test(text)) return true
   if (FALSE.test(text)) return false
   throw badLabel(labels, name, 'true or false')

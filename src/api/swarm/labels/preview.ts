@@ -28,8 +28,8 @@ export function previewSlug(name: string): string {
   return shortened(slug, SLUG_MAX)
 }
 
-export function previewStack(of: string, name: string): string {
-  return `${of}-${previewSlug(name)}`
+export function previewStack(baseStack: string, name: string): string {
+  return `${baseStack}-${previewSlug(name)}`
 }
 
 /** Truncates a long text and appends its digest, so that texts with the same beginning stay distinct. */

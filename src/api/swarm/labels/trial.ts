@@ -16,7 +16,7 @@ export function isKeptInTrial({ type }: Resource): boolean {
 
 export function withoutAutomationLabels<T extends { readonly annotations?: Annotations }>(spec: T): T {
   const { name = '', labels = {} } = spec.annotations ?? {}
-  return { ...spec, annotations: { name, labels: without(labels, AUTOMATION_LABEL) } }
+  return { ...spec, annotations: { name, labels: omitMatching(labels, AUTOMATION_LABEL) } }
 }
 
 export function withoutAutomation(spec: ServiceSpec): ServiceSpec {
@@ -31,12 +31,12 @@ export function withoutLabels(spec: ServiceSpec, pattern: RegExp): ServiceSpec {
     mounts: task.container.mounts.map(mount =>
       mount.volume === undefined
         ? mount
-        : { ...mount, volume: { ...mount.volume, labels: without(mount.volume.labels, pattern) } },
+        : { ...mount, volume: { ...mount.volume, labels: omitMatching(mount.volume.labels, pattern) } },
     ),
   }
-  return { ...spec, annotations: { name, labels: without(labels, pattern) }, task: task && { ...task, container } }
+  return { ...spec, annotations: { name, labels: omitMatching(labels, pattern) }, task: task && { ...task, container } }
 }
 
-function without(labels: Annotations['labels'], pattern: RegExp): Annotations['labels'] {
+function omitMatching(labels: Annotations['labels'], pattern: RegExp): Annotations['labels'] {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !pattern.test(key)))
 }

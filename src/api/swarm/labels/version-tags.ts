@@ -37,10 +37,16 @@ export function versionOfTag(tag: string): TagVersion | undefined {
 }
 
 /** The tags of the same form that are not older than `currentTag`, newest first. */
-export function tagsFrom(own: string, tags: readonly string[], isInRange: (release: string) => boolean): string[] {
-  const start = versionOfTag(own)
-  if (start === undefined) return []
-  const found = candidates(start, tags, isInRange).filter(each => each.form === start.form && compare(each, start) >= 0)
+export function tagsFrom(
+  currentTag: string,
+  tags: readonly string[],
+  isInRange: (release: string) => boolean,
+): string[] {
+  const current = versionOfTag(currentTag)
+  if (current === undefined) return []
+  const found = candidates(current, tags, isInRange).filter(
+    each => each.form === current.form && compare(each, current) >= 0,
+  )
   return found.map(({ tag }) => tag)
 }
 
@@ -49,18 +55,18 @@ export function tagsFrom(own: string, tags: readonly string[], isInRange: (relea
  * @returns also whether the forms differ only in numbers, such as a commit's id or the version of a base image
  */
 export function higherOfOtherForm(
-  own: string,
+  currentTag: string,
   tags: readonly string[],
   isInRange: (release: string) => boolean,
 ): { readonly tag: string; readonly isSimilar: boolean } | undefined {
-  const start = versionOfTag(own)
-  if (start === undefined) return undefined
+  const current = versionOfTag(currentTag)
+  if (current === undefined) return undefined
   const shapeOf = ({ form }: TagVersion): string => form.replace(/(?<= .*)([\da-f]{7,}|[\d.#]+)/g, '#')
   // 1.4.7 does not count as higher than 1.4, a floating tag that already includes it.
-  const higher = candidates(start, tags, isInRange).filter(
-    each => each.form !== start.form && !each.isPrerelease && difference(start.numbers, each.numbers) < 0,
+  const higher = candidates(current, tags, isInRange).filter(
+    each => each.form !== current.form && !each.isPrerelease && compareNumbers(current.numbers, each.numbers) < 0,
   )
-  const similar = higher.find(each => shapeOf(each) === shapeOf(start))
+  const similar = higher.find(each => shapeOf(each) === shapeOf(current))
   const { tag } = similar ?? higher.find(({ form }) => !UNSTABLE.test(form)) ?? {}
   return tag === undefined ? undefined : { tag, isSimilar: similar !== undefined }
 }
@@ -72,22 +78,27 @@ export function isNewerTag(tag: string, other: string): boolean {
 }
 
 /** Upgrade candidates, newest first. Prereleases count only if they have the same version numbers as `current`. */
-function candidates(start: TagVersion, tags: readonly string[], isInRange: (release: string) => boolean): Versioned[] {
+function candidates(
+  current: TagVersion,
+  tags: readonly string[],
+  isInRange: (release: string) => boolean,
+): Versioned[] {
   const digits = ({ numbers }: TagVersion): number => String(numbers[0]).length
   const found = tags.flatMap(tag => {
     const version = versionOfTag(tag)
-    if (version === undefined || (version.isPrerelease && difference(version.numbers, start.numbers) !== 0)) return []
+    if (version === undefined || (version.isPrerelease && compareNumbers(version.numbers, current.numbers) !== 0))
+      return []
     // Skip tags with far more digits: a repository with tags 17 and 18 may also have dates and build numbers.
-    return digits(version) <= digits(start) + 1 && isInRange(version.release) ? { ...version, tag } : []
+    return digits(version) <= digits(current) + 1 && isInRange(version.release) ? { ...version, tag } : []
   })
   return found.sort((a, b) => compare(b, a))
 }
 
 function compare(a: TagVersion, b: TagVersion): number {
-  return difference(a.numbers, b.numbers) || difference(a.builds, b.builds)
+  return compareNumbers(a.numbers, b.numbers) || compareNumbers(a.builds, b.builds)
 }
 
 /** Compares as many numbers as `a` has. */
-function difference(a: readonly number[], b: readonly number[]): number {
+function compareNumbers(a: readonly number[], b: readonly number[]): number {
   return a.map((number, at) => number - (b[at] ?? 0)).find(each => each !== 0) ?? 0
 }

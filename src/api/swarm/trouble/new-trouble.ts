@@ -71,18 +71,18 @@ export function troubleId(kind: TroubleKind, key: string): string {
 /** Builds a trouble from a draft, and truncates each text to one line of bounded length. */
 export function newTrouble(draft: TroubleDraft, sinceMs: number): Trouble {
   const { kind, key, subject, isCritical, isEvent = false, tellAfterMs = 0, taskId = '' } = draft
-  const figure = line(draft.figure ?? '', FIGURE_MAX)
+  const figure = truncatedLine(draft.figure ?? '', FIGURE_MAX)
   const suffix = figure === '' ? '' : `: ${figure}`
   return {
     id: troubleId(kind, key),
     kind,
     severity: isCritical === true ? 'critical' : 'warning',
-    subject: { ...subject, name: line(subject.name, TITLE_MAX) },
+    subject: { ...subject, name: truncatedLine(subject.name, TITLE_MAX) },
     sinceMs: Math.round(sinceMs),
-    title: line(draft.title, TITLE_MAX - suffix.length) + suffix,
+    title: truncatedLine(draft.title, TITLE_MAX - suffix.length) + suffix,
     figure,
-    cause: line(draft.cause, TEXT_MAX),
-    remedy: line(draft.remedy, TEXT_MAX),
+    cause: truncatedLine(draft.cause, TEXT_MAX),
+    remedy: truncatedLine(draft.remedy, TEXT_MAX),
     tellAfterMs,
     isEvent,
     explains: [],
@@ -104,7 +104,7 @@ export function safeError(error: string): string {
     .replace(/(\bhook(?: \d+ of \d+)? ended with [^:]*):.*/s, '$1')
     .replace(/\brepository (?:\/|[a-z\d]+:)\S*[^\s;,:)]/g, 'the repository')
     .replace(/(:\/\/)(?:\S*@)?([^\s/?#"']*)(?:[^\s"']*[^\s"';,:)])?/g, '$1$2')
-  return sentence(line(safe, ERROR_MAX))
+  return sentence(truncatedLine(safe, ERROR_MAX))
 }
 
 /** Capitalizes the text and ends it with a full stop. */
@@ -124,7 +124,7 @@ export function someNames(names: Iterable<string>): string {
   return all.length > NAMES_SHOWN ? `${shown} and ${all.length - NAMES_SHOWN} more` : shown
 }
 
-function line(text: string, lengthMax: number): string {
+function truncatedLine(text: string, lengthMax: number): string {
   const plain = plainOutput(text).replace(/ {2,}/g, ' ')
   return plain.length > lengthMax ? `${plain.slice(0, lengthMax - 1).replace(/[\ud800-\udbff]$/, '')}…` : plain
 }

@@ -16,24 +16,24 @@ const NEAR_PREFIX = /^\s*shoal[._-]volumes?[._-]/i
 /** Labels of volumes that are invalid, or ask for copies that would never be made. */
 export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   const service = { spec }
-  const own = volumeLabels(spec.annotations?.labels)
+  const serviceLabels = volumeLabels(spec.annotations?.labels)
   const plain = plainVolumeMounts(service, spec.task)
-  const asksForMore = (labels: Labels): string | undefined =>
+  const labelNeedingStickyVolume = (labels: Labels): string | undefined =>
     Object.keys(labels).find(
       key => key !== FOLLOW_LABEL && !(key === SINGLE_WRITER_LABEL && allowsSeveralWriters(labels)),
     )
-  const problems = [own, ...plain.map(mount => mountSettings(service, mount))]
+  const problems = [serviceLabels, ...plain.map(mount => mountSettings(service, mount))]
     .slice(plain.length === 0 ? 0 : 1)
     .map(labels => orReason(() => readVolumeSettings(labels)))
     .filter(settings => typeof settings === 'string')
   const isStickyMount = (mount: Mount): boolean =>
     plain.includes(mount) && isSticky({ spec, hasStickyVolumes: true }, mount)
   const ineffective = [
-    ...(plain.some(isStickyMount) ? [] : [own]),
+    ...(plain.some(isStickyMount) ? [] : [serviceLabels]),
     ...(spec.task?.container?.mounts ?? [])
       .filter(mount => !isStickyMount(mount))
       .map(m => volumeLabels(m.volume?.labels)),
-  ].flatMap(labels => asksForMore(labels) ?? [])
+  ].flatMap(labels => labelNeedingStickyVolume(labels) ?? [])
   return [
     ...problems,
     ...Object.keys(spec.annotations?.labels ?? {})

@@ -66,14 +66,14 @@ export function readVolumeSettings(labels: Labels): VolumeSettings {
   if (unknown !== undefined) throw invalidSpec(`label ${unknown} is unknown; volumes have ${KNOWN_LABELS.join(', ')}`)
   const copies = countLabel(labels, COPIES, 0) ?? 0
   if (copies > COPIES_MAX) throw badLabel(labels, COPIES, `a number from 0 to ${COPIES_MAX}`)
-  const failoverMs = atLeast(labels, FAILOVER, FAILOVER_MIN_MS)
+  const failoverMs = durationAtLeast(labels, FAILOVER, FAILOVER_MIN_MS)
   if (failoverMs !== undefined && copies === 0)
     throw invalidSpec(`label ${FAILOVER} needs a copy to fail over to: add ${COPIES}=1`)
   return {
     follows: readFollows(labels),
     hasSingleWriter: SINGLE_WRITER_LABEL in labels ? flagLabel(labels, SINGLE_WRITER_LABEL, false) : undefined,
     copies,
-    everyMs: atLeast(labels, EVERY, EVERY_MIN_MS) ?? EVERY_DEFAULT_MS,
+    everyMs: durationAtLeast(labels, EVERY, EVERY_MIN_MS) ?? EVERY_DEFAULT_MS,
     freezeMs: durationLabelMs(labels, FREEZE) ?? FREEZE_DEFAULT_MS,
     failoverMs,
     before: labels[BEFORE]?.trim() ?? '',
@@ -124,7 +124,7 @@ function readFollows(labels: Labels): boolean | undefined {
   throw badLabel(labels, FOLLOW_LABEL, 'always or never')
 }
 
-function atLeast(labels: Labels, name: string, leastMs: number): number | undefined {
+function durationAtLeast(labels: Labels, name: string, leastMs: number): number | undefined {
   const ms = durationLabelMs(labels, name)
   if (ms !== undefined && ms < leastMs) throw badLabel(labels, name, `a duration of ${leastMs / 1000}s or more`)
   return ms

@@ -8,7 +8,7 @@ export function isCuttingOver({ move }: Volume): boolean {
 }
 
 /** Whether no task may get the volume now: its tasks are stopped for a move, or its first data is being restored. */
-export function isClosed(volume: Volume): boolean {
+export function isClosedToTasks(volume: Volume): boolean {
   return isCuttingOver(volume) || (volume.move !== undefined && !volume.hasData)
 }
 
@@ -35,7 +35,8 @@ export function timeText(ms: number): string {
 export function whyUnavailable(volume: Volume, node: Node | undefined, isOneOfSeveral: boolean): string | undefined {
   const name = volumeName(volume)
   const host = node?.description?.hostname ?? volume.hostname
-  if (isClosed(volume)) return `volume ${name} is being ${volume.move?.isRestore === true ? 'restored' : 'moved'}`
+  if (isClosedToTasks(volume))
+    return `volume ${name} is being ${volume.move?.isRestore === true ? 'restored' : 'moved'}`
   const command = `shoal volume move ${name}${isOneOfSeveral ? ` --from ${host}` : ''}`
   const copy = newestCopy(volume)
   const remedy =

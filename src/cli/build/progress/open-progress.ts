@@ -8,7 +8,7 @@ import { BuildSteps, msOf, outcomeOf, timeText, type Step, type StepListener } f
 import { TerminalProgress } from './terminal-progress.ts'
 
 const MODES: readonly string[] = ['auto', 'tty', 'plain', 'quiet', 'none', 'rawjson']
-const TIMES: readonly string[] = ['started', 'completed', 'timestamp']
+const TIME_FIELDS: readonly string[] = ['started', 'completed', 'timestamp']
 
 /** Shows a build on standard error. */
 export interface Progress {
@@ -60,7 +60,7 @@ function asJson(value: unknown, name = ''): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(item => asJson(item))
   if (typeof value !== 'object' || value === null) return value || (name === 'current' ? 0 : undefined)
-  if (TIMES.includes(name)) return new Date(msOf(value as BuildTime)).toISOString()
+  if (TIME_FIELDS.includes(name)) return new Date(msOf(value as BuildTime)).toISOString()
   const names: Readonly<Record<string, string>> = { info: 'sourceInfo', ranges: 'range' }
   return Object.fromEntries(Object.entries(value).map(([key, field]) => [names[key] ?? key, asJson(field, key)]))
 }

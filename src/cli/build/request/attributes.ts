@@ -3,7 +3,10 @@ import { badValue, pairsOf } from '../../container/values.ts'
 export type Attributes = Record<string, string>
 
 /** Reads a value such as `type=local,dest=out`. @throws `bad-usage` */
-export function readTyped(flag: string, text: string): { readonly type: string; readonly attrs: Attributes } {
+export function parseTypedAttributes(
+  flag: string,
+  text: string,
+): { readonly type: string; readonly attrs: Attributes } {
   const pairs = pairsOf(flag, text).map(([key, value]): [string, string] => {
     if (value === undefined) throw badValue(flag, text, `"${key}" is not KEY=VALUE`)
     return [key, value]

@@ -4,7 +4,7 @@ import { badValue, splitFields } from '../../container/values.ts'
 import type { BuildFlags } from '../build-flags.ts'
 import { OciLayout, type Descriptor } from '../session/oci-layout.ts'
 import type { OfferedLayout } from '../session/serve-layouts.ts'
-import { isTrue, readTyped } from './attributes.ts'
+import { isTrue, parseTypedAttributes } from './attributes.ts'
 
 /** The cache locations of --cache-from and --cache-to. */
 export interface Caches {
@@ -41,7 +41,7 @@ export function readCaches(context: Pick<CliContext, 'stderr'>, flags: BuildFlag
 function parseCacheLocations(flag: 'cache-from' | 'cache-to', text: string): readonly BuildExporter[] {
   if (text === '') return []
   if (!text.includes('=')) return splitFields(flag, text).map(ref => ({ type: 'registry', attrs: { ref } }))
-  const { type, attrs } = readTyped(flag, text)
+  const { type, attrs } = parseTypedAttributes(flag, text)
   const needed = type === 'registry' ? 'ref' : type !== 'local' ? undefined : flag === 'cache-to' ? 'dest' : 'src'
   if (needed !== undefined && !attrs[needed]) throw badValue(flag, text, `${needed}=… is missing`)
   if (isTrue(attrs['reset'])) throw badValue(flag, text, 'reset is not supported; write the cache to a new folder')

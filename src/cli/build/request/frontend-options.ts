@@ -6,7 +6,7 @@ import { withProxies } from '../../container/user-settings.ts'
 import { badValue, objectOf, splitFields } from '../../container/values.ts'
 import { LIMIT_OPTIONS, type BuildFlags } from '../build-flags.ts'
 import type { BuildWorker } from '../connect-builder.ts'
-import { isFalse, isTrue, readTyped } from './attributes.ts'
+import { isFalse, isTrue, parseTypedAttributes } from './attributes.ts'
 
 type Options = Readonly<Record<string, string>>
 type Entries = readonly (readonly [string, string | number | undefined])[]
@@ -36,9 +36,9 @@ export function frontendOptions(flags: BuildFlags, environment: Environment, wor
 }
 
 export function platformsOf({ platform }: Pick<BuildFlags, 'platform'>, environment: Environment): readonly string[] {
-  const own = `linux/${process.arch === 'x64' ? 'amd64' : process.arch}`
+  const localPlatform = `linux/${process.arch === 'x64' ? 'amd64' : process.arch}`
   const names = (platform.length > 0 ? platform.join(',') : (environment['DOCKER_DEFAULT_PLATFORM'] ?? '')).split(',')
-  const all = names.map(name => name.trim().toLowerCase()).map(name => (name === 'local' ? own : name))
+  const all = names.map(name => name.trim().toLowerCase()).map(name => (name === 'local' ? localPlatform : name))
   return [...new Set(all)].filter(name => name !== '')
 }
 
@@ -80,7 +80,7 @@ function attestations(flags: BuildFlags, environment: Environment, worker: Build
   const found = new Map<string, string | undefined>()
   for (const text of [...flags.attest, short('provenance', flags.provenance), short('sbom', flags.sbom)]) {
     if (text === '') continue
-    const { type, attrs } = readTyped('attest', text)
+    const { type, attrs } = parseTypedAttributes('attest', text)
     if (found.has(type)) throw badValue('attest', text, `${type} is given twice`)
     found.set(type, isTrue(attrs['disabled']) ? undefined : text.replace(/,disabled=\w+/, ''))
   }

@@ -33,7 +33,7 @@ export async function readInputs(
   flags: Pick<BuildFlags, 'file' | 'build-context'>,
   stdin: AsyncIterable<Uint8Array>,
 ): Promise<BuildInputs> {
-  const main = await readMain(path, flags.file || undefined, stdin)
+  const main = await readMainContext(path, flags.file || undefined, stdin)
   const options = { ...main.options }
   const folders = new Map(main.folder === undefined ? [] : [['context', main.folder]])
   const layouts: OfferedLayout[] = []
@@ -60,7 +60,11 @@ type MainInputs = Pick<BuildInputs, 'options' | 'archive'> & {
   readonly definition?: BuildInputs['definition']
 }
 
-async function readMain(path: string, file: string | undefined, stdin: AsyncIterable<Uint8Array>): Promise<MainInputs> {
+async function readMainContext(
+  path: string,
+  file: string | undefined,
+  stdin: AsyncIterable<Uint8Array>,
+): Promise<MainInputs> {
   if (path === '-') {
     if (file === '-') throw badContext('standard input cannot be both the context and the Dockerfile')
     const { isArchive, bytes } = await peekInput(stdin)

@@ -7,7 +7,7 @@ import { badUsage } from '../../command/parse.ts'
 import { badValue } from '../../container/values.ts'
 import { pathWithin } from '../../local-files.ts'
 import type { BuildFlags } from '../build-flags.ts'
-import { isFalse, isTrue, readTyped, type Attributes } from './attributes.ts'
+import { isFalse, isTrue, parseTypedAttributes, type Attributes } from './attributes.ts'
 
 /** One export of a build's result, as given by --output. */
 export interface BuildOutput {
@@ -31,13 +31,13 @@ export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flag
   for (const tag of flags.tag) parseReference(tag)
   const annotations = Object.fromEntries(flags.annotation.filter(text => text !== '').flatMap(readAnnotation))
   // Annotations live in manifests, which the image store does not keep.
-  const isAnnotated = flags.push || flags.output.length > 0
-  if (!isAnnotated && flags.annotation.length > 0)
+  const keepsAnnotations = flags.push || flags.output.length > 0
+  if (!keepsAnnotations && flags.annotation.length > 0)
     printError(context, 'WARNING: --annotation only counts with --push or --output')
   for (const { type, attrs } of outputs.filter(({ type }) => IMAGE_TYPES.includes(type))) {
     if (flags.tag.length > 0) attrs['name'] = flags.tag.join(',')
     if (flags.push && type === 'image') attrs['push'] = 'true'
-    if (isAnnotated) Object.assign(attrs, annotations)
+    if (keepsAnnotations) Object.assign(attrs, annotations)
     if (isTrue(attrs['push']) && !attrs['name']) throw badUsage('tag is needed when pushing to registry')
   }
   const count = (kind: string): number => outputs.filter(({ target }) => target?.kind === kind).length
@@ -66,7 +66,7 @@ function readOutput(text: string): BuildOutput {
   const isPath = !text.startsWith('type=') && !text.includes(',')
   const { type, attrs: all } = isPath
     ? { type: text === '-' ? 'tar' : 'local', attrs: { dest: text } }
-    : readTyped('output', text)
+    : parseTypedAttributes('output', text)
   const { dest: path = '', ...attrs }: Attributes = all
   const isLayout = (type === 'oci' || type === 'docker') && isFalse(attrs['tar'])
   const found = path === '' ? undefined : statSync(path, { throwIfNoEntry: false })

@@ -9,34 +9,35 @@ import type { BuildFlags } from '../build-flags.ts'
 import { defaultDockerfile } from './inputs.ts'
 
 /** The environment variable that names a source policy file, which the daemon applies to a build's sources. */
-export const SOURCE_POLICY = 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY'
+export const SOURCE_POLICY_VARIABLE = 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY'
 
 /**
  * Rejects Rego policies, which are not evaluated: ignoring one would allow forbidden sources.
  * @throws `not-supported`
  */
 export function refuseRego(path: string, flags: Pick<BuildFlags, 'file' | 'policy'>): void {
-  const [other] = flags.policy.filter(text => !/^disabled=(1|t|true)$/i.test(text))
+  const [enabledPolicy] = flags.policy.filter(text => !/^disabled=(1|t|true)$/i.test(text))
   const file = `${flags.file || defaultDockerfile(path)}.rego`
-  if (other === undefined && (flags.policy.length > 0 || !existsSync(file))) return
+  if (enabledPolicy === undefined && (flags.policy.length > 0 || !existsSync(file))) return
   throw new ShoalError(
     'not-implemented',
     'not-supported',
-    `${other === undefined ? file : `--policy ${other}`}: shoal build does not evaluate Rego policies; ` +
+    `${enabledPolicy === undefined ? file : `--policy ${enabledPolicy}`}: ` +
+      `shoal build does not evaluate Rego policies; ` +
       'use docker buildx build, or build without them by --policy disabled=true',
   )
 }
 
 /** Reads the file that `SOURCE_POLICY_VARIABLE` names; undefined if the variable is unset. @throws `bad-usage` */
 export function readSourcePolicy(environment: Environment): SourceRules | undefined {
-  const path = environment[SOURCE_POLICY]
+  const path = environment[SOURCE_POLICY_VARIABLE]
   if (!path) return undefined
   const bytes = readNamedFile(path)
   try {
     const { version = 0, rules = [] } = fieldsOf(JSON.parse(decodeOrThrow(bytes)), 'version', 'rules')
     return { version: Number(version), rules: (rules as readonly unknown[]).map(readRule) }
   } catch (error) {
-    throw badUsage(`${SOURCE_POLICY}: ${path} is not a policy in JSON: ${messageOf(error)}`)
+    throw badUsage(`${SOURCE_POLICY_VARIABLE}: ${path} is not a policy in JSON: ${messageOf(error)}`)
   }
 }
 

@@ -48,14 +48,14 @@ const GO_TYPES: Readonly<Record<number, number>> = {
   [constants.S_IFBLK]: 0x04000000,
   [constants.S_IFCHR]: 0x04200000,
 }
-const SPECIAL: readonly (readonly [go: number, unix: number])[] = [
+const SPECIAL_MODE_BITS: readonly (readonly [go: number, unix: number])[] = [
   [1 << 23, 0o4000],
   [1 << 22, 0o2000],
   [1 << 20, 0o1000],
 ]
 
 export function goModeOf(mode: number): number {
-  const special = SPECIAL.reduce((sum, [go, unix]) => sum + ((mode & unix) === 0 ? 0 : go), 0)
+  const special = SPECIAL_MODE_BITS.reduce((sum, [go, unix]) => sum + ((mode & unix) === 0 ? 0 : go), 0)
   return (GO_TYPES[mode & constants.S_IFMT] ?? GO_TYPE.file) + special + (mode & 0o777)
 }
 
@@ -64,5 +64,5 @@ export function goTypeOf(goMode: number): number {
 }
 
 export function permissionsOf(goMode: number): number {
-  return SPECIAL.reduce((sum, [go, unix]) => sum + ((goMode & go) === 0 ? 0 : unix), goMode & 0o777)
+  return SPECIAL_MODE_BITS.reduce((sum, [go, unix]) => sum + ((goMode & go) === 0 ? 0 : unix), goMode & 0o777)
 }

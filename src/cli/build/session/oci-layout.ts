@@ -4,8 +4,8 @@ import { ShoalError } from '../../../base/errors.ts'
 import { replaceFileSync } from '../../../system/replace-file.ts'
 import { errnoOf } from '../../file-error.ts'
 
-const TAG = 'org.opencontainers.image.ref.name'
-const NAME = 'io.containerd.image.name'
+const TAG_ANNOTATION = 'org.opencontainers.image.ref.name'
+const NAME_ANNOTATION = 'io.containerd.image.name'
 
 export interface Descriptor {
   readonly digest: string
@@ -44,15 +44,17 @@ export class OciLayout {
 
   /** The digest of the manifest with this tag or full image name. */
   find(name: string): string | undefined {
-    return this.manifests().find(({ annotations = {} }) => [annotations[NAME], annotations[TAG]].includes(name))?.digest
+    return this.manifests().find(({ annotations = {} }) =>
+      [annotations[NAME_ANNOTATION], annotations[TAG_ANNOTATION]].includes(name),
+    )?.digest
   }
 
   /** Adds a manifest to the index, replacing any with the same tag and name. */
   put(descriptor: Descriptor, tag: string, name?: string): void {
     const others = this.manifests().filter(
-      ({ annotations = {} }) => annotations[TAG] !== tag || annotations[NAME] !== name,
+      ({ annotations = {} }) => annotations[TAG_ANNOTATION] !== tag || annotations[NAME_ANNOTATION] !== name,
     )
-    const annotations = { ...descriptor.annotations, [TAG]: tag, [NAME]: name }
+    const annotations = { ...descriptor.annotations, [TAG_ANNOTATION]: tag, [NAME_ANNOTATION]: name }
     const index = {
       schemaVersion: 2,
       mediaType: 'application/vnd.oci.image.index.v1+json',

@@ -62,7 +62,7 @@ class Listing {
   readonly #excludes: PathPatterns
   readonly #attributes: ExtendedAttributes
   /** Unselected ancestors of the current entry. They are listed as soon as something inside them is. */
-  readonly #unlisted: BytePath[] = []
+  readonly #unlistedAncestors: BytePath[] = []
   /** The first listed path of each file with hard links, by device and inode. */
   readonly #firstNames = new Map<string, BytePath>()
 
@@ -75,13 +75,13 @@ class Listing {
 
   *walk(
     folder: BytePath,
-    above: { readonly included?: Match; readonly excluded?: Match; readonly isLeftOut?: boolean },
+    parentMatches: { readonly included?: Match; readonly excluded?: Match; readonly isLeftOut?: boolean },
   ): Iterable<ListedFile | undefined> {
-    for (const name of this.#namesIn(folder, above.isLeftOut === true)) {
+    for (const name of this.#namesIn(folder, parentMatches.isLeftOut === true)) {
       const path = folder === '' ? name : `${folder}/${name}`
       const text = textOfPath(path)
-      const included = this.#includes.match(text, above.included)
-      const excluded = this.#excludes.match(text, above.excluded)
+      const included = this.#includes.match(text, parentMatches.included)
+      const excluded = this.#excludes.match(text, parentMatches.excluded)
       const isIncluded = included.isMatched || this.#includes.isEmpty
       const isLeftOut = !isIncluded || excluded.isMatched
       const isPruned =
@@ -90,13 +90,14 @@ class Listing {
       const stats = isPruned ? undefined : this.#statOf(path, isLeftOut)
       if (stats === undefined || isLeftOut) yield undefined
       else {
-        for (const parent of this.#unlisted.splice(0)) yield this.#listed(parent, lstatSync(this.#fsPath(parent)))
-        yield this.#listed(path, stats)
+        for (const parent of this.#unlistedAncestors.splice(0))
+          yield this.#toListedFile(parent, lstatSync(this.#fsPath(parent)))
+        yield this.#toListedFile(path, stats)
       }
       if (stats?.isDirectory() !== true) continue
-      if (isLeftOut) this.#unlisted.push(path)
+      if (isLeftOut) this.#unlistedAncestors.push(path)
       yield* this.walk(path, { included, excluded, isLeftOut })
-      if (this.#unlisted.at(-1) === path) this.#unlisted.pop()
+      if (this.#unlistedAncestors.at(-1) === path) this.#unlistedAncestors.pop()
     }
   }
 
@@ -112,7 +113,7 @@ class Listing {
     return unlessGone(() => lstatSync(this.#fsPath(path)), isLeftOut)
   }
 
-  #listed(path: BytePath, stats: Stats): ListedFile {
+  #toListedFile(path: BytePath, stats: Stats): ListedFile {
     const place = this.#fsPath(path)
     const linkName = stats.isSymbolicLink()
       ? Buffer.from(withSlashes(readlinkSync(place, 'latin1')), 'latin1')

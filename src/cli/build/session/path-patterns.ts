@@ -30,11 +30,11 @@ export class PathPatterns {
     return this.#patterns.length === 0
   }
 
-  match(path: string, above: Match | undefined): Match {
+  match(path: string, parentMatch: Match | undefined): Match {
     let isMatched = false
     const byPattern = this.#patterns.map(({ isException, matches }, at) => {
       // As in Docker, a pattern that cannot change the outcome is skipped, so children do not inherit its match.
-      const isHit = above?.byPattern[at] === true || (isException === isMatched && matches(path))
+      const isHit = parentMatch?.byPattern[at] === true || (isException === isMatched && matches(path))
       if (isHit) isMatched = !isException
       return isHit
     })

@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import type { ClientFile } from '../../../api/generated/buildkit/client.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
-import { CaseClashes, isLocalName, makeLink } from '../../local-files.ts'
+import { CaseClashes, isValidLocalName, makeLink } from '../../local-files.ts'
 import { bytePathOf, GO_TYPE, goTypeOf, PACKET, permissionsOf, fsPathOf, textOfPath } from './file-packets.ts'
 import type { BytePath, FileCall } from './file-packets.ts'
 
@@ -21,15 +21,15 @@ export async function receiveFolder(call: FileCall, folder: string, deps: Receiv
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
   using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), deps)
   let count = 0
-  let isListed = false
+  let isListingComplete = false
   let isComplete = false
   for await (const { type, stat, id, data } of call.requests) {
     if (type === PACKET.error) throw refused(`error from sender: ${Buffer.from(data).toString()}`)
     if (type === PACKET.end) break
     if (type === PACKET.data) writer.write(id, data)
-    else if (stat === undefined) isListed = true
+    else if (stat === undefined) isListingComplete = true
     else if (writer.add(count++, stat)) call.send({ type: PACKET.request, id: count - 1 })
-    if (isComplete || !isListed || writer.isWaiting) continue
+    if (isComplete || !isListingComplete || writer.hasPendingFiles) continue
     writer.finish()
     isComplete = true
     call.send({ type: PACKET.end })
@@ -58,7 +58,7 @@ class FolderWriter implements Disposable {
     this.#deps = deps
   }
 
-  get isWaiting(): boolean {
+  get hasPendingFiles(): boolean {
     return this.#awaited.size > 0
   }
 
@@ -68,7 +68,7 @@ class FolderWriter implements Disposable {
     const parent = posix.dirname(path)
     if (path.split('/').some(part => ['', '.', '..'].includes(part)) || (parent !== '.' && !this.#folders.has(parent)))
       throw refused(`the result has a file outside of its folders: ${textOfPath(path)}`)
-    if (!isLocalName(posix.basename(path)))
+    if (!isValidLocalName(posix.basename(path)))
       throw refused(`Windows cannot have a file named ${JSON.stringify(textOfPath(path))}; type=tar keeps it`)
     this.#listed.add(path)
     const type = goTypeOf(stat.mode)
@@ -106,7 +106,7 @@ class FolderWriter implements Disposable {
         throw refused(`the result links ${textOfPath(path)} to an unknown file: ${textOfPath(target)}`)
       fs.linkSync(source, this.#preparePath(path))
     }
-    if (this.#deps.isMirror === true) this.#removeOthers()
+    if (this.#deps.isMirror === true) this.#removeUnlistedFiles()
     // The innermost first: a folder may be read-only, and each new file changes its time.
     for (const [path, stat] of [...this.#folders].reverse()) {
       const place = fsPathOf(this.#root, path)
@@ -129,7 +129,7 @@ class FolderWriter implements Disposable {
     this.#folders.set(path, stat)
   }
 
-  #removeOthers(): void {
+  #removeUnlistedFiles(): void {
     for (const folder of ['', ...this.#folders.keys()])
       for (const name of fs.readdirSync(fsPathOf(this.#root, folder), 'latin1'))
         if (!this.#listed.has(posix.join(folder, name))) this.#clearPath(posix.join(folder, name))

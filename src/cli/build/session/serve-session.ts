@@ -74,8 +74,8 @@ export async function serveSession(
       await call.ready()
     }
   })
-  const parts = { attributes, warn: (text: string) => printError(context, `WARNING: ${text}`) }
-  server.handle(WRITE_OUTPUT, call => receiveOutput(call, context, outputs, parts))
+  const receiveDeps = { attributes, warn: (text: string) => printError(context, `WARNING: ${text}`) }
+  server.handle(WRITE_OUTPUT, call => receiveOutput(call, context, outputs, receiveDeps))
   serveLayouts(server, layouts)
 }
 

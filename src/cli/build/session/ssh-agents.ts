@@ -20,7 +20,7 @@ const ALLOWED_REQUESTS: readonly number[] = [11, 13]
 const FAILURE = frameOf(Buffer.of(5))
 /** OpenSSH's limit. */
 const MESSAGE_BYTES_MAX = 256 * 1024
-const START = { intervalMs: 10, timeoutMs: 20_000 }
+const AGENT_START_POLLING = { intervalMs: 10, timeoutMs: 20_000 }
 /** Windows' agent is a service with a named pipe. */
 const WINDOWS_AGENT = '\\\\.\\pipe\\openssh-ssh-agent'
 const PIPE = /^[\\/]{2}[^\\/]+[\\/]pipe[\\/]/
@@ -81,18 +81,18 @@ export class SshAgents implements AsyncDisposable {
     const socket = join(folder, 'agent')
     // The agent exits with `cat`, which exits when this process ends, even if it is killed.
     const input = new PassThrough()
-    let isOver = false
+    let hasAgentExited = false
     const agent = runProgram(['ssh-agent', '-a', socket, 'cat'], { input, stdio: ['pipe', 'ignore', 'ignore'] })
       .catch((error: unknown) => {
         if (!isStartError(error)) throw error
       })
-      .finally(() => (isOver = true))
+      .finally(() => (hasAgentExited = true))
     this.#cleanups.push(async () => {
       input.end()
       await agent
       await rm(folder, { recursive: true, force: true })
     })
-    await poll(() => isOver || existsSync(socket), { ...START, clock, signal })
+    await poll(() => hasAgentExited || existsSync(socket), { ...AGENT_START_POLLING, clock, signal })
     if (!existsSync(socket))
       throw badValue('ssh', text, 'key files need ssh-agent, which did not start; install OpenSSH, or name a socket')
     for (const key of keys) {

@@ -57,16 +57,16 @@ export async function removeInOrder(folder: FolderStack, services: readonly Serv
 export async function stopInOrder(
   { context, stack }: FolderStack,
   services: readonly Service[],
-  end: (service: Service) => Promise<void>,
+  requestStop: (service: Service) => Promise<void>,
 ): Promise<void> {
   const api = context.api()
-  const ended = new Set<Service>()
+  const stopRequested = new Set<Service>()
   let left = services
   const advance = async (): Promise<boolean> => {
     for (const service of withoutDependents(left)) {
-      if (ended.has(service)) continue
-      await end(service)
-      ended.add(service)
+      if (stopRequested.has(service)) continue
+      await requestStop(service)
+      stopRequested.add(service)
     }
     const [tasks, nodes = []] = await Promise.all([
       api.get('/tasks', { filters: stackFilter(stack) }),
@@ -75,14 +75,14 @@ export async function stopInOrder(
     ])
     const down = new Set(nodes.filter(({ Status }) => Status?.State === 'down').map(({ ID }) => ID))
     const stopping = new Set(tasks.filter(({ NodeID }) => !down.has(NodeID)).map(({ ServiceID }) => ServiceID))
-    left = left.filter(service => !ended.has(service) || stopping.has(service.ID))
+    left = left.filter(service => !stopRequested.has(service) || stopping.has(service.ID))
     return left.length === 0
   }
-  const pace = { clock: context.clock, signal: context.signal, intervalMs: POLL_MS }
-  if (await poll(advance, { ...pace, timeoutMs: SILENT_WAIT_MS })) return
-  const names = left.filter(service => ended.has(service)).map(({ Spec }) => Spec?.Name)
+  const pollOptions = { clock: context.clock, signal: context.signal, intervalMs: POLL_MS }
+  if (await poll(advance, { ...pollOptions, timeoutMs: SILENT_WAIT_MS })) return
+  const names = left.filter(service => stopRequested.has(service)).map(({ Spec }) => Spec?.Name)
   if (names.length > 0) printError(context, `Waiting for ${names.join(', ')} to stop, for up to stop_grace_period`)
-  await poll(advance, pace)
+  await poll(advance, pollOptions)
 }
 
 function ignoring(kind: ShoalError['kind']): (error: unknown) => undefined {

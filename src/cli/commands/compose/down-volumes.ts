@@ -45,11 +45,11 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   const ready = nodes.filter(({ Status }) => Status?.State === 'ready')
   const all = [...used, ...unused.flatMap(name => ready.map(({ ID: node = '' }) => ({ name, node })))]
   const whyKept = ({ Name: name = '', Labels }: Volume): string | undefined => {
-    const user = [
+    const usingService = [
       ...Volumes.flatMap(({ Name, Services }) => (Name === name ? Services : [])),
       ...services.flatMap(({ Spec }) => (volumesIn(Spec?.TaskTemplate).includes(name) ? (Spec?.Name ?? '') : [])),
     ].find(each => !leaving.some(({ Spec }) => Spec?.Name === each))
-    if (user !== undefined) return `service ${user} uses it`
+    if (usingService !== undefined) return `service ${usingService} uses it`
     if (Labels?.[DATA_FOLDER_LABEL] !== undefined) return `it has the data of a mounted folder. ${HOW_TO_REMOVE}`
     return wouldComposeRemove(folder, leaving, name)
       ? undefined
@@ -63,9 +63,9 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
       throw error
     })
     if (volume === undefined) continue
-    const creator = volume.Labels?.[STACK_LABEL]
-    if (creator === stack) found.push({ name, node, keptBecause: whyKept(volume) })
-    else if (creator === undefined && name.startsWith(`${stack}_`))
+    const ownerStack = volume.Labels?.[STACK_LABEL]
+    if (ownerStack === stack) found.push({ name, node, keptBecause: whyKept(volume) })
+    else if (ownerStack === undefined && name.startsWith(`${stack}_`))
       found.push({ name, node, keptBecause: `it was restored or created by hand. ${HOW_TO_REMOVE}` })
   }
   return found
@@ -79,14 +79,16 @@ export async function removeVolumes(context: CliContext, volumes: readonly Place
       print(context, `Keeping volume ${name}: ${keptBecause}`)
       continue
     }
-    let aside = `${name}.removed`
-    for (let count = 2; await exists(context, aside, node); count++) aside = `${name}.removed-${count}`
+    let removedCopyName = `${name}.removed`
+    for (let count = 2; await exists(context, removedCopyName, node); count++)
+      removedCopyName = `${name}.removed-${count}`
     await removeVolume(context, volume)
-    if (!(await exists(context, aside, node))) continue
+    if (!(await exists(context, removedCopyName, node))) continue
     const host = (await context.api().get(`/nodes/${node}`)).Description?.Hostname ?? node
     print(
       context,
-      `  Its data is kept for a week. To get it back: shoal volume use ${name} --node ${host} --source ${aside}`,
+      `  Its data is kept for a week. To get it back: ` +
+        `shoal volume use ${name} --node ${host} --source ${removedCopyName}`,
     )
   }
 }

@@ -69,8 +69,8 @@ export const GUARD_DOWN = command({
   flags: {},
   run: async context => {
     const flags = parseInput({ flags: FOLDER_FLAGS }, []).flags as FolderFlags
-    const late = context.clock.sleep(GUARD_TIMEOUT_MS, context.signal).then(() => undefined)
-    using folder = await Promise.race([openFolderStack(context, flags), late]).catch(() => undefined)
+    const timeout = context.clock.sleep(GUARD_TIMEOUT_MS, context.signal).then(() => undefined)
+    using folder = await Promise.race([openFolderStack(context, flags), timeout]).catch(() => undefined)
     if (folder === undefined || folder.services.length === 0) return
     printError(
       context,

@@ -121,16 +121,16 @@ export const COMPOSE_CP = command({
   },
   run: async (baseContext, { words: [source = '', target = ''], flags }) => {
     const [from, to] = [splitRemotePath(source), splitRemotePath(target)]
-    const place = from ?? to
-    if (place === undefined) throw badUsage('the source or the target must be in a service: SERVICE:PATH')
+    const remotePath = from ?? to
+    if (remotePath === undefined) throw badUsage('the source or the target must be in a service: SERVICE:PATH')
     using folder = await openFolderStack(baseContext, flags)
-    const [{ context }, service] = [folder, serviceNamed(folder, place.name)]
+    const [{ context }, service] = [folder, serviceNamed(folder, remotePath.name)]
     const first = await firstContainerOf(context, service, flags.index)
     if (from !== undefined) return await delegate(context, CONTAINER_COPY, [`${first}:${from.path}`, target], flags)
     const containers = await containersOf(context, service, flags.index)
     if (source === '-' && containers.length > 1)
       throw badUsage('standard input can go to only one replica: add --index')
-    for (const id of containers) await delegate(context, CONTAINER_COPY, [source, `${id}:${place.path}`], flags)
+    for (const id of containers) await delegate(context, CONTAINER_COPY, [source, `${id}:${remotePath.path}`], flags)
   },
 })
 
@@ -150,6 +150,6 @@ async function deployStopped(folder: FolderStack, name: string, flags: FolderFla
 /** The flags that `exec` and `run` pass on. As with Compose, the command gets a terminal if its caller has one. */
 function sharedFlagsOf({ stdin, stdout }: CliContext, flags: FlagValues<typeof FLAGS>): object {
   const { env, interactive, user, workdir } = flags
-  const isWanted = flags.tty && !flags['no-tty'] && !flags['no-TTY']
-  return { env, interactive, user, workdir, tty: isWanted && stdin.isTTY === true && stdout.isTTY === true }
+  const wantsTty = flags.tty && !flags['no-tty'] && !flags['no-TTY']
+  return { env, interactive, user, workdir, tty: wantsTty && stdin.isTTY === true && stdout.isTTY === true }
 }

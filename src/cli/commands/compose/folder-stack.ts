@@ -14,7 +14,7 @@ import { COMPOSE_FLAGS } from '../../up/compose-flags.ts'
 import { unsupportedWarnings, type ComposeSettings } from '../../up/compose-settings.ts'
 import { openCluster } from '../../up/connection.ts'
 import { PulledServices } from '../../up/pulled-services.ts'
-import { findSource, loadNamed, loadOptionsOf } from '../../up/source.ts'
+import { findSource, loadWithNamedServices, loadOptionsOf } from '../../up/source.ts'
 
 /** Flags that select the stack. As in Compose, `-f` and `-p` go before the command: `logs -f` means --follow. */
 export const FOLDER_FLAGS = {
@@ -56,30 +56,30 @@ export async function loadFolder(
   flags: FolderFlags,
   { services = [], ...overrides }: Partial<LoadOptions> & { readonly services?: readonly string[] } = {},
 ): Promise<LoadedFolder> {
-  const named = {
+  const sourceOptions = {
     files: flags.file,
     envFiles: flags['env-file'],
     sops: sopsFilesOf(context),
     folder: flags['project-directory'],
   }
-  const source = await named.sops.run(() => findSource(process.cwd(), context.environment, named))
+  const source = await sourceOptions.sops.run(() => findSource(process.cwd(), context.environment, sourceOptions))
   const { settings, ...options } = await loadOptionsOf(context, source, {
-    ...named,
+    ...sourceOptions,
     profiles: flags.profile,
     name: flags['project-name'],
   })
-  const [inactive, used] = [new Set<string>(), new Set<string>()]
-  const loaded = await loadNamed(
+  const [inactive, usedVariables] = [new Set<string>(), new Set<string>()]
+  const loaded = await loadWithNamedServices(
     {
       ...options,
       omitsData: true,
       ...overrides,
-      onVariable: name => used.add(name),
+      onVariable: name => usedVariables.add(name),
       onOmitted: ({ kind, name }) => kind === 'service' && inactive.add(name),
     },
     services,
   )
-  printWarnings(context, unsupportedWarnings(settings, used))
+  printWarnings(context, unsupportedWarnings(settings, usedVariables))
   return { ...loaded, folder: source.folder, inactive: [...inactive], settings }
 }
 
@@ -145,7 +145,7 @@ export function serviceNamed(folder: FolderStack, name: string): Service {
 /** Throws if the stack seems to be another project's. Stacks are named after folders, whose names can collide. */
 export async function refuseOtherProject(
   { context, stack, services, project }: FolderStack,
-  line: string,
+  commandLine: string,
 ): Promise<void> {
   if (project === undefined || services.length === 0) return
   const [[last], origin] = await Promise.all([
@@ -159,7 +159,7 @@ export async function refuseOtherProject(
   throw new ShoalError(
     'failed-precondition',
     'not-confirmed',
-    `nothing was ${/^(down|rm)/.test(line) ? 'removed' : 'stopped'}: the stack ${stack} ${why}. ` +
-      `To go on anyway: shoal compose -p ${stack} ${line}`,
+    `nothing was ${/^(down|rm)/.test(commandLine) ? 'removed' : 'stopped'}: the stack ${stack} ${why}. ` +
+      `To go on anyway: shoal compose -p ${stack} ${commandLine}`,
   )
 }

@@ -87,7 +87,7 @@ export const COMPOSE_BUILD = command({
   run: async (baseContext, { words, flags }) => {
     const { stack, model: loaded } = await loadFolder(baseContext, flags, { services: words, omitsData: false })
     const selected = selectServices(loaded, words, { withDependencies: flags['with-dependencies'] })
-    const model = withBuilds(withImageNames(stack, loaded), (_, name) => selected.has(name))
+    const model = keepBuildsWhere(withImageNames(stack, loaded), (_, name) => selected.has(name))
     using cluster = await openCluster(baseContext)
     const built = await buildProject(cluster.context, { stack, model }, { ...flags, noCache: flags['no-cache'] })
     const pulled = new PulledServices(cluster)
@@ -127,9 +127,9 @@ export async function newerImage(
   const { context, stack, pulled } = folder
   const name = nameInFile(stack, service)
   const { Name = '', Labels, TaskTemplate } = service.Spec ?? {}
-  const isRenewed = flags.build || pulled.has(Name)
+  const mayHaveNewImage = flags.build || pulled.has(Name)
   const inFile = folder.project && withImageNames(stack, folder.project.model).services[name]?.image
-  if (!isRenewed && (inFile === undefined || inFile === Labels?.[IMAGE_LABEL])) return undefined
+  if (!mayHaveNewImage && (inFile === undefined || inFile === Labels?.[IMAGE_LABEL])) return undefined
   const { model } = await loadFolder(context, flags, { services: [name], omitsData: false })
   const image = await prepareImage(
     changedContext(context, { stdout: context.stderr }),
@@ -150,16 +150,16 @@ async function prepareImage(
   { quiet }: { readonly quiet: boolean },
 ): Promise<string> {
   const { image = '' } = model.services[name] ?? {}
-  const own = withBuilds(model, service => service.image === image)
+  const modelToBuild = keepBuildsWhere(model, service => service.image === image)
   const built = (
-    await buildProject(context, { stack, model: own }, { quiet, noCache: false, pull: false, push: false })
+    await buildProject(context, { stack, model: modelToBuild }, { quiet, noCache: false, pull: false, push: false })
   ).get(image)
   if (built !== undefined || image.includes('@')) return built?.reference ?? image
   const digest = (await describeImage(context, image, await registryAuth(context, image)))?.Descriptor?.digest
   return digest === undefined ? image : `${image}@${digest}`
 }
 
-function withBuilds(
+function keepBuildsWhere(
   model: StackModel,
   isBuilt: (service: StackModel['services'][string], name: string) => boolean,
 ): StackModel {

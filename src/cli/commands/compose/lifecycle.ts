@@ -123,12 +123,14 @@ export const COMPOSE_RESTART = command({
   run: async (baseContext, { words, flags }) => {
     using folder = await openFolderStack(baseContext, flags)
     const services = servicesNamed(folder, words)
-    const held = services.find(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] && !Spec.Labels[STOPPED_LABEL])
-    if (held !== undefined && words.length > 0)
+    const rolledBackJob = services.find(
+      ({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] && !Spec.Labels[STOPPED_LABEL],
+    )
+    if (rolledBackJob !== undefined && words.length > 0)
       throw new ShoalError(
         'conflict',
         'not-running',
-        `the job ${held.Spec?.Name} was rolled back; shoal up runs it again`,
+        `the job ${rolledBackJob.Spec?.Name} was rolled back; shoal up runs it again`,
       )
     if (services.some(hasProjectFiles))
       printError(baseContext, 'Mounted files stay as they were deployed; shoal up deploys changes to them')

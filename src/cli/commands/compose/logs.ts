@@ -25,9 +25,14 @@ export const COMPOSE_LOGS = command({
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
     // A rollback removes a failed job's task. Only a search of kept logs finds its log, and `since` triggers one.
-    const isRemoved = !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
-    const options = { ...flags, raw: flags['no-log-prefix'], since: flags.since ?? (isRemoved ? '1' : undefined) }
-    const streamOf = (some: readonly Service[]) => (): Promise<void> => copyLogsOfAll(context, some, options)
+    const mayHaveRemovedTasks =
+      !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
+    const options = {
+      ...flags,
+      raw: flags['no-log-prefix'],
+      since: flags.since ?? (mayHaveRemovedTasks ? '1' : undefined),
+    }
+    const streamOf = (selected: readonly Service[]) => (): Promise<void> => copyLogsOfAll(context, selected, options)
     const targets =
       words.length === 0
         ? [{ query: { stack }, stream: streamOf(services) }]

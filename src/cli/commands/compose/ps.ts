@@ -77,13 +77,13 @@ export const COMPOSE_PS = command({
 
 /** The tasks that run or are about to; with `withEnded` also the last one of each replica that has none. */
 function currentTasks({ ID, Spec }: Service, all: readonly Task[], withEnded: boolean): readonly Task[] {
-  const own = all.filter(({ ServiceID }) => ServiceID === ID)
+  const serviceTasks = all.filter(({ ServiceID }) => ServiceID === ID)
   // A stopped service has no tasks, but Compose lists its container.
-  if (withEnded && own.length === 0 && isStopped(Spec))
+  if (withEnded && serviceTasks.length === 0 && isStopped(Spec))
     return [{ Slot: 1, Spec: Spec?.TaskTemplate, DesiredState: 'shutdown', Status: { State: 'shutdown' } }]
   const slotOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID
-  return [...new Set(own.map(slotOf))].flatMap(slot => {
-    const tasks = own.filter(task => slotOf(task) === slot)
+  return [...new Set(serviceTasks.map(slotOf))].flatMap(slot => {
+    const tasks = serviceTasks.filter(task => slotOf(task) === slot)
     const live = tasks.filter(isLive)
     return live.length > 0 || !withEnded ? live : (newest(tasks) ?? [])
   })

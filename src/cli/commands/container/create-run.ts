@@ -54,7 +54,7 @@ async function runContainer(context: CliContext, input: Input<typeof RUN_FLAGS>)
     await api.post(`/containers/${id}/start`)
     return
   }
-  const id = await makeContainer(context, withSize(context, body), flags)
+  const id = await makeContainer(context, withConsoleSize(context, body), flags)
   await stayAttached(context, `/containers/${id}`, {
     hasTerminal: flags.tty,
     hasInput: body.AttachStdin === true,
@@ -69,7 +69,7 @@ async function runContainer(context: CliContext, input: Input<typeof RUN_FLAGS>)
 const DETACHED = { AttachStdin: false, AttachStdout: false, AttachStderr: false, StdinOnce: false }
 
 /** Sends the terminal size with the request, so that the program has it when it starts. */
-function withSize(context: CliContext, body: CreateBody): CreateBody {
+function withConsoleSize(context: CliContext, body: CreateBody): CreateBody {
   return body.Tty === true ? { ...body, HostConfig: { ...body.HostConfig, ...consoleSize(context) } } : body
 }
 

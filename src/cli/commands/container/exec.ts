@@ -72,7 +72,9 @@ async function attachToExec(
   const { tty, interactive, size } = options
   const stream = await api.hijack(`/exec/${id}/start`, { body: { Detach: false, Tty: tty, ...size } })
   context.signal.addEventListener('abort', () => stream.destroy(), { once: true })
-  using _window = tty ? forwardResizes(context, to => api.post(`/exec/${id}/resize`, undefined, to)) : undefined
+  using _resizeForwarding = tty
+    ? forwardResizes(context, to => api.post(`/exec/${id}/resize`, undefined, to))
+    : undefined
   const end = await relayStdio(context, stream, {
     hasTerminal: tty,
     hasInput: interactive,

@@ -3,7 +3,7 @@ import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { containerPath } from '../../container/container-path.ts'
-import { writeWhole } from '../../files.ts'
+import { writeAtomically } from '../../files.ts'
 
 export const CONTAINER_EXPORT = command({
   usage: '[OPTIONS] CONTAINER',
@@ -16,6 +16,6 @@ export const CONTAINER_EXPORT = command({
     const { signal } = context
     const stream = await context.api().stream('GET', `${containerPath(name)}/export`, { signal })
     if (output === undefined) await pipeline(stream, context.stdout, { end: false, signal })
-    else await writeWhole(stream, output, signal)
+    else await writeAtomically(stream, output, signal)
   },
 })

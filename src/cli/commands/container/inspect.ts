@@ -6,7 +6,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { inspectEach } from '../../command/inspect.ts'
 import { containerPath } from '../../container/container-path.ts'
 import { badValue } from '../../container/values.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { compareNatural } from '../../output/human.ts'
 
 /** API routes by object type, in the order of the search for a name. */
@@ -23,7 +23,7 @@ const PATHS: Readonly<Record<string, (name: string) => string>> = {
   config: name => `/configs/${encodeURIComponent(name)}`,
 }
 const FLAGS = {
-  format: text(INSPECT_FORMAT, { short: 'f' }),
+  format: text(INSPECT_FORMAT_HELP, { short: 'f' }),
   size: toggle('Also show the size of containers on disk', { short: 's' }),
 }
 

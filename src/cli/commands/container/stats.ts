@@ -10,11 +10,11 @@ import { containerPath } from '../../container/container-path.ts'
 
 /** The daemon measures containers once a second. */
 const REFRESH_MS = 1000
-const [HOME, LINE_END, BELOW] = ['\u001b[H', '\u001b[K', '\u001b[J']
+const [CURSOR_HOME, CLEAR_TO_LINE_END, CLEAR_BELOW] = ['\u001b[H', '\u001b[K', '\u001b[J']
 
-type Measured = ContainerStatsResponse | undefined
+type StatsIfAvailable = ContainerStatsResponse | undefined
 interface Measurement {
-  readonly stats: ReadonlyMap<string, Measured>
+  readonly stats: ReadonlyMap<string, StatsIfAvailable>
   readonly failures: readonly string[]
 }
 interface Options {
@@ -76,7 +76,7 @@ async function measure(context: CliContext, names: readonly string[]): Promise<M
   return { stats: new Map(stats), failures }
 }
 
-function tableOf(measured: ReadonlyMap<string, Measured>, options: Options): string {
+function tableOf(measured: ReadonlyMap<string, StatsIfAvailable>, options: Options): string {
   const rows = [...measured].map(([name, stats]) => statsRow(name, stats, options['no-trunc']))
   return renderList(listStats(rows), { format: options.format })
 }
@@ -84,5 +84,7 @@ function tableOf(measured: ReadonlyMap<string, Measured>, options: Options): str
 /** Replaces the previous table on a terminal; elsewhere prints the new one below it. */
 function refresh(context: CliContext, table: string): void {
   if (context.stdout.isTTY !== true) return print(context, table)
-  context.stdout.write(`${HOME}${table.replaceAll('\n', `${LINE_END}\n`)}${LINE_END}\n${BELOW}`)
+  context.stdout.write(
+    `${CURSOR_HOME}${table.replaceAll('\n', `${CLEAR_TO_LINE_END}\n`)}${CLEAR_TO_LINE_END}\n${CLEAR_BELOW}`,
+  )
 }

@@ -5,7 +5,7 @@ import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { inspectPretty } from '../../command/inspect.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { truncate } from '../../output/human.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 
@@ -50,7 +50,7 @@ export const CONTEXT_INSPECT = command({
   usage: '[OPTIONS] [CONTEXT...]',
   examples: ['shoal context inspect tern'],
   words: [0],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { words, flags: { format } }) =>
     inspectPretty(
       context,

@@ -25,8 +25,8 @@ export const CONTEXT_REMOVE = command({
           `context "${name}" is in use: switch to another one first, or use --force`,
         )
       await store.remove(name)
-      const { currentContext: kept, ...config } = readClientConfig(folder)
-      if (kept === name) writeClientConfig(folder, config)
+      const { currentContext: configuredContext, ...config } = readClientConfig(folder)
+      if (configuredContext === name) writeClientConfig(folder, config)
       return name
     })
   },

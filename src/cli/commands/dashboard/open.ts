@@ -28,16 +28,16 @@ export const OPEN_DASHBOARD = command({
     await context.api().json('GET', '/version', { isUnversioned: true, signal: context.signal })
     using page = openPageFolder()
     const gate = await openGate(context, page.path, flags.port)
-    let removeFile = (): void => {}
+    let removeLinkFile = (): void => {}
     try {
       const ended = untilEnded(context.signal)
-      const link = gate.createLink(() => removeFile())
+      const link = gate.createLink(() => removeLinkFile())
       print(context, link)
       const browser = flags['no-browser'] ? undefined : findBrowser(context.environment)
       if (browser === undefined) {
         const forward = `ssh -L ${gate.port}:127.0.0.1:${gate.port} ${userName()}@${hostname()}`
         print(context, `From another machine, first run: ${forward}`)
-      } else removeFile = openInBrowser(context, browser, link)
+      } else removeLinkFile = openInBrowser(context, browser, link)
       context.stderr.write('The link works once. Press Enter for a new one, ctrl-C to close the dashboard.\n')
       context.stdin.on('data', chunk => {
         if (String(chunk).includes('\n')) print(context, gate.createLink())
@@ -46,7 +46,7 @@ export const OPEN_DASHBOARD = command({
       context.stdin.on('error', () => context.stdin.destroy())
       await ended
     } finally {
-      removeFile()
+      removeLinkFile()
       context.stdin.destroy()
       await gate[Symbol.asyncDispose]()
     }
@@ -54,10 +54,10 @@ export const OPEN_DASHBOARD = command({
 })
 
 async function openGate(context: CliContext, pageFolder: string, port: number | undefined): Promise<LocalGate> {
-  const parts = { api: context.api(), pageFolder, user: userName(), random: new CryptoRandom() }
-  return openLocalGate({ ...parts, port: port ?? DEFAULT_PORT }).catch(async (error: unknown) => {
+  const deps = { api: context.api(), pageFolder, user: userName(), random: new CryptoRandom() }
+  return openLocalGate({ ...deps, port: port ?? DEFAULT_PORT }).catch(async (error: unknown) => {
     if (port !== undefined || !hasCode(error, 'address-in-use')) throw error
-    return openLocalGate({ ...parts, port: 0 })
+    return openLocalGate({ ...deps, port: 0 })
   })
 }
 

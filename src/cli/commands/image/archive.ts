@@ -3,7 +3,7 @@ import { parseReference } from '../../../api/engine/image-reference.ts'
 import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { openFile, writeWhole } from '../../files.ts'
+import { openFile, writeAtomically } from '../../files.ts'
 import { printProgress } from '../../output/progress-lines.ts'
 import { platformQuery } from '../../registry/platform-query.ts'
 
@@ -75,6 +75,6 @@ export const IMAGE_SAVE = command({
     const query = { names: words, platform: platformQuery(flags.platform) }
     const stream = await context.api().stream('GET', '/images/get', { query, signal })
     if (output === undefined) await pipeline(stream, context.stdout, { end: false, signal })
-    else await writeWhole(stream, output, signal)
+    else await writeAtomically(stream, output, signal)
   },
 })

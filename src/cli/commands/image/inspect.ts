@@ -5,7 +5,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { inspectEach } from '../../command/inspect.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { shortId, truncate } from '../../output/human.ts'
 import { FORMAT_HELP, renderListOf, type Listing } from '../../output/list.ts'
 import { isoTime } from '../../output/time-text.ts'
@@ -21,7 +21,7 @@ export const IMAGE_INSPECT = command({
   examples: ["shoal image inspect -f '{{.Architecture}}' postgres:17"],
   words: [1],
   flags: {
-    format: text(INSPECT_FORMAT, { short: 'f' }),
+    format: text(INSPECT_FORMAT_HELP, { short: 'f' }),
     platform: text('Inspect the image for this platform, such as linux/arm64; fail if there is none'),
   },
   run: async (context, { words, flags }) => {

@@ -33,8 +33,8 @@ export const IMAGE_LIST = command({
     const query = { all: flags.all || undefined, filters: filterQuery(filter) }
     const images = await context.api().get('/images/json', query)
     if (flags.tree) {
-      const other = ['quiet', 'no-trunc', 'digests', 'format'].find(flag => given.has(flag))
-      if (other !== undefined) throw badUsage(`--tree and --${other} cannot be combined`)
+      const conflictingFlag = ['quiet', 'no-trunc', 'digests', 'format'].find(flag => given.has(flag))
+      if (conflictingFlag !== undefined) throw badUsage(`--tree and --${conflictingFlag} cannot be combined`)
       return print(context, await renderImageTree(context, images))
     }
     const { digests, quiet } = flags
@@ -60,12 +60,12 @@ async function renderImageTree(context: CliContext, images: readonly ImageSummar
   for (const image of images.toSorted((a, b) => (b.Created ?? 0) - (a.Created ?? 0))) {
     const { Id: id = '', Size: size = 0 } = image
     const names = image.RepoTags ?? []
-    const amounts = [shortId(id), humanSize(size, 3)]
+    const idAndSize = [shortId(id), humanSize(size, 3)]
     for (const name of names.slice(0, -1)) rows.push([name, '', ''])
-    rows.push([names.at(-1) ?? '<untagged>', ...amounts])
+    rows.push([names.at(-1) ?? '<untagged>', ...idAndSize])
     const { Os, Architecture, Variant } = await context.api().get(`/images/${id}/json`)
     const platform = [Os, Architecture, Variant].filter(part => part !== undefined && part !== null && part !== '')
-    rows.push([`└─ ${platform.join('/')}`, ...amounts])
+    rows.push([`└─ ${platform.join('/')}`, ...idAndSize])
   }
   return renderTable(['IMAGE', 'ID', 'DISK USAGE'], rows)
 }

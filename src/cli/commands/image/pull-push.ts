@@ -23,9 +23,9 @@ export const IMAGE_PULL = command({
   run: async (context, { words: [image = ''], flags, given }) => {
     refuseTrust(context, flags['disable-content-trust'], given)
     const { tag, digest } = parseReference(image)
-    const hasNone = tag === undefined && digest === undefined
-    if (flags['all-tags'] && !hasNone) throw badUsage("tag can't be used with --all-tags/-a")
-    if (!flags['all-tags'] && hasNone && !flags.quiet) print(context, 'Using default tag: latest')
+    const isBareName = tag === undefined && digest === undefined
+    if (flags['all-tags'] && !isBareName) throw badUsage("tag can't be used with --all-tags/-a")
+    if (!flags['all-tags'] && isBareName && !flags.quiet) print(context, 'Using default tag: latest')
     await pullImage(context, image, {
       allTags: flags['all-tags'],
       platform: flags.platform ?? context.environment['DOCKER_DEFAULT_PLATFORM'],

@@ -54,7 +54,7 @@ export const IMAGE_PRUNE = command({
   run: async (context, { flags: { all, filter, force } }) => {
     const removed = all ? 'all images without at least one container associated to them' : 'all dangling images'
     if (!(await confirmPrune(context, force, `This will remove ${removed}.`))) return
-    const given = { ...filter, dangling: [...(filter['dangling'] ?? []), String(!all)] }
-    printReclaimed(context, await prune(context, 'images', { filters: filterQuery(given) }))
+    const pruneFilters = { ...filter, dangling: [...(filter['dangling'] ?? []), String(!all)] }
+    printReclaimed(context, await prune(context, 'images', { filters: filterQuery(pruneFilters) }))
   },
 })

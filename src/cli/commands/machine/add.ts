@@ -4,7 +4,7 @@ import { addMachines, type NewMachine } from '../../../machine/add-machines.ts'
 import { createMachines, describeBilled } from '../../../machine/create-machines.ts'
 import { SSH_DRIVER } from '../../../machine/drivers/driver-table.ts'
 import { KnownMachines } from '../../../machine/known-machines.ts'
-import { machineProblem, refuse, type MachineDeps } from '../../../machine/machine-deps.ts'
+import { machineProblem, throwIfProblems, type MachineDeps } from '../../../machine/machine-deps.ts'
 import { orderMachines, type Orders } from '../../../machine/order-machines.ts'
 import { Logins } from '../../../machine/ssh/ssh-host.ts'
 import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
@@ -15,11 +15,11 @@ import { command, type Input } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
 import { ADD_FLAGS, daemonSettings } from './add-flags.ts'
 import { driverOptions } from './driver-flags.ts'
-import { machineParts, RUN_AGAIN } from './machine-deps.ts'
+import { machineDeps, RUN_AGAIN } from './machine-deps.ts'
 
 const MACHINES_MAX = 1_000
 const CHECK_PASSED_MESSAGE = 'Nothing is in the way, and nothing was changed.'
-const DRIVER_ONLY = ['count', 'driver-opt', 'image', 'region', 'size', 'ssh-key']
+const DRIVER_ONLY_FLAGS = ['count', 'driver-opt', 'image', 'region', 'size', 'ssh-key']
 
 export const MACHINE_ADD = command({
   usage: '[OPTIONS] [USER@HOST[:PORT] | NAME]...',
@@ -34,7 +34,7 @@ export const MACHINE_ADD = command({
     const { flags } = input
     if ([flags.manager, flags.worker, flags.alone].filter(Boolean).length > 1)
       throw badUsage('use only one of --manager, --worker and --alone')
-    const deps = machineParts(context)
+    const deps = machineDeps(context)
     using packages = new Packages(flags.package, deps)
     const options = {
       clusterName: flags.cluster,
@@ -80,7 +80,7 @@ async function logIn(
   logins: Logins,
   { environment, signal }: MachineDeps,
 ): Promise<readonly NewMachine[]> {
-  const misplaced = DRIVER_ONLY.find(name => given.has(name))
+  const misplaced = DRIVER_ONLY_FLAGS.find(name => given.has(name))
   if (misplaced !== undefined) throw badUsage(`--${misplaced} needs --driver`)
   if (words.length === 0) throw badUsage('name the hosts, such as root@192.0.2.11, or a provider with --driver')
   const known = new KnownMachines(environment)
@@ -95,7 +95,7 @@ async function logIn(
       if (hasCode(error, 'program-missing')) throw error
       problems.push(messageOf(error))
     }
-  refuse(problems)
+  throwIfProblems(problems)
   return machines
 }
 

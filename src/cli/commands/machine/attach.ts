@@ -4,7 +4,7 @@ import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { machineParts } from './machine-deps.ts'
+import { machineDeps } from './machine-deps.ts'
 
 export const MACHINE_ATTACH = command({
   usage: '[OPTIONS] USER@HOST[:PORT]',
@@ -12,7 +12,7 @@ export const MACHINE_ATTACH = command({
   words: [1, 1],
   flags: { cluster: text("Name of the cluster's context (default: the name it was created with)") },
   run: async (context, { words: [word = ''], flags }) => {
-    const deps = machineParts(context)
+    const deps = machineDeps(context)
     await using manager = await SshHost.open(parseSshTarget(word), deps)
     print(context, `\nNext: shoal --context ${await attachCluster(manager, flags.cluster, deps)} node ls`)
   },

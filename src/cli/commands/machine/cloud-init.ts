@@ -8,7 +8,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { subnetFlag } from './add-flags.ts'
-import { machineParts } from './machine-deps.ts'
+import { machineDeps } from './machine-deps.ts'
 
 export const MACHINE_CLOUD_INIT = command({
   usage: '[OPTIONS]',
@@ -40,7 +40,7 @@ export const MACHINE_CLOUD_INIT = command({
 })
 
 async function readDownloads(context: CliContext, url = '', sha256?: string): Promise<CloudInitOptions['downloads']> {
-  const release = url === '' && sha256 === undefined ? Release.own(context) : undefined
+  const release = url === '' && sha256 === undefined ? Release.forThisBuild(context) : undefined
   if (release !== undefined) return downloadsOf(release)
   if (!/^https?:\/\/[!-~]+$/.test(url)) throw badUsage('--package-url must be the https:// address of a package')
   if (sha256 === undefined ? url.startsWith('http:') : !/^[0-9a-f]{64}$/i.test(sha256))
@@ -50,12 +50,12 @@ async function readDownloads(context: CliContext, url = '', sha256?: string): Pr
 
 async function readJoin(
   context: CliContext,
-  asked: string | undefined,
+  requestedCluster: string | undefined,
   role: string,
 ): Promise<CloudInitOptions['join']> {
   const known = new KnownMachines(context.environment)
-  const cluster = asked ?? onlyCluster(known)
-  await using manager = await openManager(cluster, known.membersOf(cluster), machineParts(context))
+  const cluster = requestedCluster ?? onlyCluster(known)
+  await using manager = await openManager(cluster, known.membersOf(cluster), machineDeps(context))
   const [{ JoinTokens }, nodes] = [await manager.api().get('/swarm'), await manager.api().get('/nodes')]
   return {
     token: (role === 'manager' ? JoinTokens?.Manager : JoinTokens?.Worker) ?? '',

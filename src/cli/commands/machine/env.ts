@@ -26,12 +26,16 @@ const SHELLS: Readonly<Record<string, Shell>> = {
 }
 const SWARM_FLAG = toggle("Use a manager of the machine's cluster")
 
-function addressOf(context: CliContext, name: string | undefined, isSwarm: boolean): { name: string; url: string } {
+function addressOf(
+  context: CliContext,
+  name: string | undefined,
+  usesClusterAddress: boolean,
+): { name: string; url: string } {
   const clusters = new KnownMachines(context.environment).clusters()
   const named = clusters.find(cluster => cluster.name === name)
   if (named !== undefined) return named
   const machine = namedMachine(context, name)
-  const found = isSwarm
+  const found = usesClusterAddress
     ? clusters.find(each => each.name === machine.Cluster)
     : { name: machine.Name, url: urlOf(machine) }
   if (found === undefined) throw badUsage(`--swarm: ${machine.Name} is in no cluster`)

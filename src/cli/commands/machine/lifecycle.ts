@@ -8,7 +8,7 @@ import { confirm } from '../../ask.ts'
 import { command, type Command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
-import { machineParts, namedMachine, namedMachines, namedOrAllMachines, PACKAGE_FLAG } from './machine-deps.ts'
+import { machineDeps, namedMachine, namedMachines, namedOrAllMachines, PACKAGE_FLAG } from './machine-deps.ts'
 
 export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Command {
   return command({
@@ -23,7 +23,7 @@ export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Com
         // Rebooting further managers could cost the quorum.
         if (timedOutMachine !== undefined)
           throw machineProblem(`${name}: not restarted, because ${timedOutMachine} has not come back`)
-        const [machine, deps] = [namedMachine(context, (current = name)), machineParts(context)]
+        const [machine, deps] = [namedMachine(context, (current = name)), machineDeps(context)]
         try {
           await (action === 'restart' ? restartMachine(machine, deps) : powerMachine(machine, action, deps))
         } catch (error) {
@@ -58,7 +58,7 @@ export const MACHINE_REMOVE = command({
       if (!isAgreed) context.setExitCode(1)
       return isAgreed
     }
-    await removeMachines(namedMachines(context, words), { isForced: flags.force, confirm: ask }, machineParts(context))
+    await removeMachines(namedMachines(context, words), { isForced: flags.force, confirm: ask }, machineDeps(context))
   },
 })
 
@@ -68,6 +68,6 @@ export const MACHINE_UPGRADE = command({
   words: [0],
   flags: { package: PACKAGE_FLAG },
   run: async (context, { words, flags }) => {
-    await upgradeMachines(namedOrAllMachines(context, words), flags.package, machineParts(context))
+    await upgradeMachines(namedOrAllMachines(context, words), flags.package, machineDeps(context))
   },
 })

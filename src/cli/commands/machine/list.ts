@@ -9,7 +9,7 @@ import { count, text, texts, toggle, type FlagValues } from '../../command/flag.
 import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { DRIVER_FLAGS, driverOptions, pairOf } from './driver-flags.ts'
-import { machineParts } from './machine-deps.ts'
+import { machineDeps } from './machine-deps.ts'
 import { activeMachine, STATUS_TIMEOUT_SECONDS } from './show.ts'
 
 const EXIT_UNREACHABLE = 2
@@ -59,16 +59,18 @@ export const MACHINE_LIST = command({
       Address: parseSshTarget(machine.SSH).host,
       URL: urlOf(machine),
       Price: machine.Price ?? '',
-      ...(await machineStatus(machine, (flags.timeout ?? STATUS_TIMEOUT_SECONDS) * 1000, machineParts(context))),
+      ...(await machineStatus(machine, (flags.timeout ?? STATUS_TIMEOUT_SECONDS) * 1000, machineDeps(context))),
     }))
     // As in Docker: values of one key are alternatives, and all keys must match.
     const rows = all.filter(row =>
-      filters.every(([field]) => filters.some(([same, value]) => same === field && row[field].toLowerCase() === value)),
+      filters.every(([field]) =>
+        filters.some(([otherField, value]) => otherField === field && row[field].toLowerCase() === value),
+      ),
     )
     print(context, renderList({ columns: COLUMNS, rows }, { ...flags, idField: 'Name' }))
     // With --quiet or a state filter, unreachable machines are a normal result and do not set the exit status.
-    const isQuery = flags.quiet || filters.some(([field]) => field === 'State')
-    if (!isQuery && rows.some(({ State }) => State === 'Timeout' || State === 'Error'))
+    const allowsUnreachable = flags.quiet || filters.some(([field]) => field === 'State')
+    if (!allowsUnreachable && rows.some(({ State }) => State === 'Timeout' || State === 'Error'))
       context.setExitCode(EXIT_UNREACHABLE)
   },
 })
@@ -85,13 +87,13 @@ async function listLeftOver(
   flags: FlagValues<typeof FLAGS>,
 ): Promise<void> {
   const named = flags.driver === undefined ? machines : [{ Driver: flags.driver, Options: driverOptions(flags) }]
-  const places = new Map(
+  const providerConfigs = new Map(
     named
       .filter(({ Driver }) => Driver !== SSH_DRIVER)
       .map(each => [JSON.stringify([each.Driver, each.Options]), each]),
   )
-  if (places.size === 0) throw badUsage('no known machine has a provider: name one with --driver')
-  const found = await onAll([...places.values()], async ({ Driver, Options = {} }) => {
+  if (providerConfigs.size === 0) throw badUsage('no known machine has a provider: name one with --driver')
+  const found = await onAll([...providerConfigs.values()], async ({ Driver, Options = {} }) => {
     const resources = await (await openDriver(Driver, context)).listTagged(Options, context.signal)
     return resources
       .filter(({ machine }) => !machines.some(known => known.Driver === Driver && [known.Name, ''].includes(machine)))

@@ -6,8 +6,8 @@ import type { CliContext } from '../../cli-context.ts'
 import { texts } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 
-const NAME_COLUMNS = 12
-const STEP_COLUMNS = 8
+const NAME_WIDTH = 12
+const STEP_WIDTH = 8
 
 export const RUN_AGAIN = 'Run the same command again: it continues where it stopped.'
 
@@ -16,13 +16,13 @@ export const PACKAGE_FLAG = texts(
   { value: 'file' },
 )
 
-export function machineParts({ environment, clock, signal, stdout }: CliContext): MachineDeps {
+export function machineDeps({ environment, clock, signal, stdout }: CliContext): MachineDeps {
   return {
     environment,
     clock,
     signal,
     report: (machine, step, text) =>
-      stdout.write(`${machine.padEnd(NAME_COLUMNS)} ${step.padEnd(STEP_COLUMNS)} ${printable(text)}\n`),
+      stdout.write(`${machine.padEnd(NAME_WIDTH)} ${step.padEnd(STEP_WIDTH)} ${printable(text)}\n`),
   }
 }
 

@@ -5,7 +5,7 @@ import { confirm } from '../../ask.ts'
 import { command } from '../../command/command.ts'
 import { duration, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { machineParts, namedOrAllMachines, RUN_AGAIN } from './machine-deps.ts'
+import { machineDeps, namedOrAllMachines, RUN_AGAIN } from './machine-deps.ts'
 
 const EXIT_HAS_WORK = 2
 const TIMEOUT_MS = 30 * 60_000
@@ -39,7 +39,7 @@ export const MACHINE_PATCH = command({
       },
     } as const
     const hasWork = await withInterruptNote(context.signal, options.isDryRun ? '' : RUN_AGAIN, async () =>
-      patchMachines(namedOrAllMachines(context, words), options, machineParts(context)),
+      patchMachines(namedOrAllMachines(context, words), options, machineDeps(context)),
     )
     if (hasWork && options.isDryRun) context.setExitCode(EXIT_HAS_WORK)
   },

@@ -10,7 +10,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 
-const TO = text("Context or address of one of the cluster's managers (default: the only context of a cluster)")
+const TO_FLAG = text("Context or address of one of the cluster's managers (default: the only context of a cluster)")
 const COLUMNS = [
   ['REPOSITORY', 'Repository'],
   ['TAG', 'Tag'],
@@ -25,11 +25,12 @@ export const MACHINE_PUSH = command({
   usage: '[OPTIONS] IMAGE [IMAGE...]',
   examples: ['shoal machine push web:1.0.0', 'shoal machine push --to staging web:1.0.0'],
   words: [1],
-  flags: { to: TO },
+  flags: { to: TO_FLAG },
   run: async (context, { flags, words }) => {
     const { clock, signal, stderr } = context
     const target = await connect(context, flags.to)
-    const onLayer = (digest: string, bytes: number): void => print(context, `${short(digest)}: sent ${size(bytes)}`)
+    const onLayer = (digest: string, bytes: number): void =>
+      print(context, `${shortDigest(digest)}: sent ${size(bytes)}`)
     for (const word of words) {
       const pushed = await pushImage(word, { source: context.api(), target, signal, onLayer })
       print(context, `${pushed.name}: sent ${pushed.sentLayers} of ${pushed.layers} layers, ${size(pushed.sentBytes)}`)
@@ -50,16 +51,16 @@ export const MACHINE_IMAGES = command({
   usage: '[OPTIONS]',
   examples: ['shoal machine images'],
   words: [0, 0],
-  flags: { format: text(FORMAT_HELP), 'no-trunc': toggle("Don't truncate digests"), to: TO },
+  flags: { format: text(FORMAT_HELP), 'no-trunc': toggle("Don't truncate digests"), to: TO_FLAG },
   run: async (context, { flags }) => {
     // Unlike `push`, this needs no source daemon, so a host from -H or the environment is taken as the manager.
-    const isSelected = (context.connection?.host ?? hostVariable(context.environment)) !== undefined
-    const target = await connect(context, flags.to ?? (isSelected ? 'default' : undefined))
+    const hasExplicitHost = (context.connection?.host ?? hostVariable(context.environment)) !== undefined
+    const target = await connect(context, flags.to ?? (hasExplicitHost ? 'default' : undefined))
     const images = await listImages(target, context.signal)
     const rows = images.toReversed().map(image => ({
       Repository: image.Repository,
       Tag: image.Superseded ? `${image.Tag} (earlier)` : image.Tag,
-      Digest: flags['no-trunc'] ? image.Digest : short(image.Digest),
+      Digest: flags['no-trunc'] ? image.Digest : shortDigest(image.Digest),
       Platform: image.Platform,
       Pushed: `${humanDuration(context.clock.nowMs() - Date.parse(image.PushedAt))} ago`,
       Size: size(image.Size),
@@ -73,7 +74,7 @@ export const MACHINE_RMI = command({
   usage: '[OPTIONS] IMAGE [IMAGE...]',
   examples: ['shoal machine rmi web:1.0.0'],
   words: [1],
-  flags: { force: toggle('Remove an image even if services use it', { short: 'f' }), to: TO },
+  flags: { force: toggle('Remove an image even if services use it', { short: 'f' }), to: TO_FLAG },
   run: async (context, { flags, words }) => {
     const target = await connect(context, flags.to)
     const request = { query: { force: flags.force }, signal: context.signal }
@@ -94,7 +95,7 @@ function storedOn(managers: PushedImageJson['Managers']): string {
   return holders.map(({ Hostname, Ready }) => (Ready ? Hostname : `${Hostname} (down)`)).join(', ') || 'no manager'
 }
 
-function short(digest: string): string {
+function shortDigest(digest: string): string {
   return digest.slice('sha256:'.length).slice(0, 12)
 }
 

@@ -8,8 +8,8 @@ import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
-import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
-import { machineParts, namedMachine } from './machine-deps.ts'
+import { INSPECT_FORMAT_HELP, renderObject } from '../../output/format.ts'
+import { machineDeps, namedMachine } from './machine-deps.ts'
 
 export const STATUS_TIMEOUT_SECONDS = 10
 const ONE_MACHINE = { usage: '[MACHINE]', words: [0, 1], flags: {} } as const
@@ -42,7 +42,7 @@ export const MACHINE_INSPECT = command({
   usage: '[OPTIONS] [MACHINE]',
   examples: ['shoal machine inspect tern'],
   words: [0, 1],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { words: [name], flags }) => {
     const machine = namedMachine(context, name)
     print(context, renderObject({ ...machine, URL: urlOf(machine) }, flags.format))
@@ -73,7 +73,7 @@ export const MACHINE_STATUS = command({
     const { State, Error } = await machineStatus(
       namedMachine(context, name),
       STATUS_TIMEOUT_SECONDS * 1000,
-      machineParts(context),
+      machineDeps(context),
     )
     print(context, State)
     if (Error !== '') printError(context, Error)

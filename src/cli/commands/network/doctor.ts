@@ -26,11 +26,11 @@ export const NETWORK_DOCTOR = command({
 
 /** The findings of `network doctor`, most severe first, each with its remedy. */
 function describeDiagnosis({ Findings, Notes, Nodes, Networks }: NetworkDiagnosis): string {
-  const looked = `${count(Nodes, 'node')} and ${count(Networks, 'network')}`
+  const checkedScope = `${count(Nodes, 'node')} and ${count(Networks, 'network')}`
   const notes = Notes.map(note => `Note: ${note}`)
-  if (Findings.length === 0) return [`Nothing is wrong with ${looked}.`, ...notes].join('\n')
+  if (Findings.length === 0) return [`Nothing is wrong with ${checkedScope}.`, ...notes].join('\n')
   return [
-    `${count(Findings.length, 'problem')} found in a check of ${looked}, the worst first:`,
+    `${count(Findings.length, 'problem')} found in a check of ${checkedScope}, the worst first:`,
     ...Findings.map((finding, at) => `\n${at + 1}. ${describeFinding(finding)}`),
     ...(notes.length === 0 ? [] : ['', ...notes]),
   ].join('\n')

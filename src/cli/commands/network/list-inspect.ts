@@ -5,7 +5,7 @@ import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { inspectEach } from '../../command/inspect.ts'
 import { listFormat } from '../../container/user-settings.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { compareNatural, shortId } from '../../output/human.ts'
 import { Labels } from '../../output/labels.ts'
 import { FORMAT_HELP, renderListOf, type Listing } from '../../output/list.ts'
@@ -34,7 +34,7 @@ export const NETWORK_INSPECT = command({
   examples: ['shoal network inspect shop_default'],
   words: [1],
   flags: {
-    format: text(INSPECT_FORMAT, { short: 'f' }),
+    format: text(INSPECT_FORMAT_HELP, { short: 'f' }),
     verbose: toggle('Also show the services and tasks of all nodes on the network', { short: 'v' }),
   },
   run: async (context, { words, flags }) => {

@@ -15,10 +15,10 @@ import { reconnecting } from '../../up/connection.ts'
 import { readNode, updateNode } from './node-api.ts'
 
 const POLL_MS = 500
-const ON_NODE: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
+const ON_NODE_STATES: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
 
-export const NODE_PROMOTE = changeRole('manager', ref => `Node ${ref} promoted to a manager in the swarm.`)
-export const NODE_DEMOTE = changeRole('worker', ref => `Manager ${ref} demoted in the swarm.`)
+export const NODE_PROMOTE = changeRoleCommand('manager', ref => `Node ${ref} promoted to a manager in the swarm.`)
+export const NODE_DEMOTE = changeRoleCommand('worker', ref => `Manager ${ref} demoted in the swarm.`)
 
 export const NODE_UPDATE = command({
   usage: '[OPTIONS] NODE',
@@ -103,11 +103,11 @@ async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
   const isEmpty = async (): Promise<boolean> => {
     const { Spec, Status } = await context.api().get(`/nodes/${nodeId}`)
     const tasks = await context.api().get('/tasks', { filters: JSON.stringify({ node: [nodeId] }) })
-    const left = tasks.filter(task => task.ServiceID && ON_NODE.includes(task.Status?.State ?? ''))
-    if (left.length === 0 || Status?.State === 'down') return true
+    const remainingTasks = tasks.filter(task => task.ServiceID && ON_NODE_STATES.includes(task.Status?.State ?? ''))
+    if (remainingTasks.length === 0 || Status?.State === 'down') return true
     if (Spec?.Availability !== 'drain')
       throw new ShoalError('cancelled', 'cancelled', `the drain was cancelled: the node is ${Spec?.Availability} again`)
-    const names = left.map(({ Name = '' }) => Name.replace(/\.\w+$/, '')).sort()
+    const names = remainingTasks.map(({ Name = '' }) => Name.replace(/\.\w+$/, '')).sort()
     const text = `Waiting for ${someNames(names)} to leave the node`
     if (text !== lastPrinted) printError(context, (lastPrinted = text))
     return false
@@ -117,7 +117,7 @@ async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
   )
 }
 
-function changeRole(role: 'manager' | 'worker', messageOf: (ref: string) => string): Command {
+function changeRoleCommand(role: 'manager' | 'worker', messageOf: (ref: string) => string): Command {
   return command({
     usage: 'NODE [NODE...]',
     examples: [`shoal node ${role === 'manager' ? 'promote' : 'demote'} gannet puffin`],

@@ -1,12 +1,19 @@
 import { familiarKey, parseReference, referenceKey } from '../../../api/engine/image-reference.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { confirm } from '../../ask.ts'
-import { print } from '../../cli-context.ts'
+import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { refuseTrust } from '../../registry/content-trust.ts'
+import { printProgress } from '../../output/progress-lines.ts'
+import { refuseTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
+import { encodeCredentials } from '../../registry/credential-store.ts'
+import { storedCredentials } from '../../registry/pull-image.ts'
 import { pluginPath } from './plugin-path.ts'
-import { PULL_FLAGS, pullPlugin } from './pull-plugin.ts'
+
+const PULL_FLAGS = {
+  ...TRUST_FLAGS,
+  'grant-all-permissions': toggle('Grant the privileges that the plugin requests, without asking'),
+}
 
 export const PLUGIN_INSTALL = command({
   usage: '[OPTIONS] PLUGIN [KEY=VALUE...]',
@@ -56,4 +63,38 @@ export const PLUGIN_UPGRADE = command({
 
 function shortReference(text: string): string {
   return familiarKey(referenceKey(parseReference(text)))
+}
+
+/**
+ * Asks the user to grant a plugin's privileges, then pulls it through `path`, the install or upgrade route.
+ * @returns the plugin's local name
+ * @throws ShoalError `privileges-denied`, `api-error`
+ */
+async function pullPlugin(
+  context: CliContext,
+  path: string,
+  query: { readonly remote: string; readonly name?: string | undefined },
+  isGranted: boolean,
+): Promise<string> {
+  const { remote } = query
+  const headers = { 'x-registry-auth': encodeCredentials(await storedCredentials(context, remote)) }
+  const [api, request] = [context.api(), { headers, signal: context.signal }]
+  const privileges =
+    (await api.json('GET', '/plugins/privileges', {
+      ...request,
+      query: { remote },
+    })) ?? []
+  if (!isGranted && privileges.length > 0) {
+    print(context, `Plugin "${remote}" is requesting the following privileges:`)
+    for (const { Name = '', Value = [] } of privileges) print(context, ` - ${Name}: [${Value.join(' ')}]`)
+    if (!(await confirm(context, 'Do you grant the above permissions?')))
+      throw new ShoalError(
+        'permission-denied',
+        'privileges-denied',
+        `permission denied while installing plugin ${remote}; answer y, or use --grant-all-permissions`,
+      )
+  }
+  const response = await api.stream('POST', path, { ...request, query, body: privileges })
+  await printProgress(context, response)
+  return String(response.headers['docker-plugin-name'] ?? query.name ?? remote)
 }

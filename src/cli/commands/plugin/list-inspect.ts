@@ -5,7 +5,7 @@ import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { inspectEach } from '../../command/inspect.ts'
 import { listFormat } from '../../container/user-settings.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { compareNatural } from '../../output/human.ts'
 import { FORMAT_HELP, renderListOf, type Listing } from '../../output/list.ts'
 import { pluginPath } from './plugin-path.ts'
@@ -31,7 +31,7 @@ export const PLUGIN_INSPECT = command({
   usage: '[OPTIONS] PLUGIN [PLUGIN...]',
   examples: ['shoal plugin inspect vieux/sshfs'],
   words: [1],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { words, flags }) => {
     await inspectEach(context, words, flags.format, async name => context.api().get(`${pluginPath(name)}/json`))
   },

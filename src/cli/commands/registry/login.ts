@@ -29,7 +29,7 @@ export const LOGIN = command({
       context.stderr.write('WARNING! Using --password via the CLI is insecure. Use --password-stdin.\n')
     const address = serverAddress(server)
     const given = flags['password-stdin'] ? await readSecret(context) : password
-    if (username === undefined && given === undefined && (await loginAgain(context, address))) return
+    if (username === undefined && given === undefined && (await tryStoredLogin(context, address))) return
     await login(context, {
       serveraddress: address,
       username: username ?? (await askName(context, address)),
@@ -39,7 +39,7 @@ export const LOGIN = command({
 })
 
 /** Logs in with the stored credentials. @returns false if there are none, or the registry refuses them */
-async function loginAgain(context: CliContext, address: string): Promise<boolean> {
+async function tryStoredLogin(context: CliContext, address: string): Promise<boolean> {
   const stored = await new CredentialStore(context.environment).get(address)
   if (stored?.username === undefined || (stored.password ?? '') === '') return false
   context.stderr.write(`Authenticating with existing credentials... [Username: ${stored.username}]\n`)

@@ -7,7 +7,7 @@ import { forEach } from '../../command/for-each.ts'
 import { inspectEach } from '../../command/inspect.ts'
 import { badUsage } from '../../command/parse.ts'
 import { listFormat } from '../../container/user-settings.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { FORMAT_HELP, renderListOf } from '../../output/list.ts'
 import { describeConfig, describeSecret, listConfigs, listSecrets } from '../../output/secret-list.ts'
 
@@ -51,7 +51,7 @@ function inspectCommand<Found>(kind: 'secret' | 'config', describe: (found: Foun
     examples: [`shoal ${kind} inspect --pretty web_settings`],
     words: [1],
     flags: {
-      format: text(INSPECT_FORMAT, { short: 'f' }),
+      format: text(INSPECT_FORMAT_HELP, { short: 'f' }),
       pretty: toggle('Print a readable summary instead of JSON'),
     },
     run: async (context, { words, flags: { format, pretty } }) => {

@@ -17,10 +17,10 @@ export const SERVICE_CREATE = command({
   flags: CREATE_FLAGS,
   run: async (context, input) => {
     const { flags, words } = input
-    const asked = await newServiceSpec(input, flagSource(context))
-    const request = flags['with-registry-auth'] ? await registryAuth(context, words[0] ?? '') : {}
-    const spec = flags['no-resolve-image'] ? asked : await pinServiceImage(context, asked, request)
-    const id = await createService(context, spec, request)
+    const unpinnedSpec = await newServiceSpec(input, flagSource(context))
+    const auth = flags['with-registry-auth'] ? await registryAuth(context, words[0] ?? '') : {}
+    const spec = flags['no-resolve-image'] ? unpinnedSpec : await pinServiceImage(context, unpinnedSpec, auth)
+    const id = await createService(context, spec, auth)
     print(context, id)
     await waitUnlessDetached(context, id, flags)
   },

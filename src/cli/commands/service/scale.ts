@@ -13,20 +13,20 @@ export const SERVICE_SCALE = command({
   words: [1],
   flags: { detach: toggle('Exit immediately instead of waiting until the tasks run', { short: 'd' }) },
   run: async (context, { words, flags }) => {
-    const scaled: string[] = []
+    const idsToAwait: string[] = []
     const counts = parseScales(words)
-    const all = forEach(context, [...counts.keys()], async ref => {
+    const scaling = forEach(context, [...counts.keys()], async ref => {
       const service = await getService(context, ref)
       const replicas = counts.get(ref)
       const mode = changedMode((service.Spec?.Mode ?? {}) as JsonObject, { replicas, maxConcurrent: undefined })
       await updateService(context, service, { ...service.Spec, Mode: mode })
       const advice = pauseAdvice(service)
-      if (advice === '') scaled.push(service.ID ?? '')
+      if (advice === '') idsToAwait.push(service.ID ?? '')
       else printError(context, `Not waiting for ${ref}, whose update has failed and is paused${advice}`)
       return `${ref} scaled to ${replicas}`
     })
-    await all.finally(async () => {
-      for (const id of scaled) await waitUnlessDetached(context, id, flags)
+    await scaling.finally(async () => {
+      for (const id of idsToAwait) await waitUnlessDetached(context, id, flags)
     })
   },
 })

@@ -24,11 +24,11 @@ export const SERVICE_UPDATE = command({
     const { flags } = input
     const [ref = ''] = input.words
     const service = await getService(context, ref)
-    const asked = await changedServiceSpec(service, input, flagSource(context))
-    const image = textAt(asked, 'TaskTemplate.ContainerSpec.Image')
+    const unpinnedSpec = await changedServiceSpec(service, input, flagSource(context))
+    const image = textAt(unpinnedSpec, 'TaskTemplate.ContainerSpec.Image')
     const auth = flags['with-registry-auth'] ? await registryAuth(context, image) : {}
-    const isResolved = flags.image !== undefined && !flags['no-resolve-image']
-    const spec = isResolved ? await pinServiceImage(context, asked, auth) : asked
+    const shouldPinImage = flags.image !== undefined && !flags['no-resolve-image']
+    const spec = shouldPinImage ? await pinServiceImage(context, unpinnedSpec, auth) : unpinnedSpec
     await updateService(context, service, spec, {
       ...(flags.rollback ? { query: { rollback: 'previous' } } : {}),
       ...auth,

@@ -22,13 +22,13 @@ export const COMPLETION = command({
   flags: {},
   run: async (context, { words: [shell = ''] }) => {
     if (!Object.hasOwn(SCRIPTS, shell)) throw badUsage(`unsupported shell ${shell}: use bash, zsh, fish or powershell`)
-    const commands = await Promise.all((await describeCommands(TABLE)).map(withOwnFlags))
+    const commands = await Promise.all((await describeCommands(TABLE)).map(withHostProgramFlags))
     print(context, SCRIPTS[shell as keyof typeof SCRIPTS](TABLE, commands).trimEnd())
   },
 })
 
 /** `daemon` and `down` are separate programs, so their flags are parsed from their help. */
-async function withOwnFlags(described: DescribedCommand): Promise<DescribedCommand> {
+async function withHostProgramFlags(described: DescribedCommand): Promise<DescribedCommand> {
   const [name = ''] = described.names
   return ['daemon', 'down'].includes(name) ? { ...described, flags: flagsOfHelp(await helpOf(name)) } : described
 }

@@ -18,7 +18,7 @@ interface Named {
   readonly Description?: { readonly Hostname?: string }
   readonly Spec?: { readonly Name?: string; readonly Labels?: Readonly<Record<string, string>> }
 }
-const ofSpec = ({ Spec }: Named): readonly (string | undefined)[] => [Spec?.Name]
+const namesFromSpec = ({ Spec }: Named): readonly (string | undefined)[] => [Spec?.Name]
 
 /** API routes of lists, and the names in their items. */
 const LISTS: Readonly<
@@ -28,13 +28,13 @@ const LISTS: Readonly<
   >
 > = {
   channels: ['/shoal/alerts', ({ Name }) => [Name]],
-  configs: ['/configs', ofSpec],
+  configs: ['/configs', namesFromSpec],
   containers: ['/containers/json?all=true', ({ Names = [] }) => Names.map(name => name.replace(/^\//, ''))],
   images: ['/images/json', ({ RepoTags }) => (RepoTags ?? []).filter(tag => !tag.includes('<none>'))],
   networks: ['/networks', ({ Name }) => [Name]],
   nodes: ['/nodes', ({ Description }) => [Description?.Hostname]],
-  secrets: ['/secrets', ofSpec],
-  services: ['/services', ofSpec],
+  secrets: ['/secrets', namesFromSpec],
+  services: ['/services', namesFromSpec],
   stacks: ['/services', ({ Spec }) => [Spec?.Labels?.[STACK_LABEL]]],
   tokens: ['/shoal/tokens', ({ Name }) => [Name]],
   trusts: ['/shoal/trusts', ({ Name }) => [Name]],

@@ -19,16 +19,16 @@ export async function buildAndDeploy(
   options: DeployOptions & { readonly resolveImage: ResolveImage | undefined },
 ): Promise<void> {
   const folder = projectFolder({ files: stackFiles(context, flags), folder: process.cwd() })
-  const start = await readState(context, name)
+  const initialState = await readState(context, name)
   await warnIfFollowed(context, name)
   const stack = await readStack(context, name, flags, async model => {
-    const project = await readProject(context, name, withImageNames(name, model), { folder, keepsMeanings: true })
+    const project = await readProject(context, name, withImageNames(name, model), { folder, usesStackSemantics: true })
     return storeProject(context, project)
   })
   const built = await buildImages(context, name, stack.builds)
   const request = await pinRequest(context, name, stack, { ...options, built })
   await retryOutdatedPlan(async () => {
-    const { plan } = await planWhenIdle(context, name, request, start, options)
+    const { plan } = await planWhenIdle(context, name, request, initialState, options)
     await deployRequest(context, name, request, { ...options, planId: plan.ID })
   }).catch((error: unknown) => {
     throw withFilePositions(error, name, stack.model)

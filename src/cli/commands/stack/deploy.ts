@@ -54,15 +54,15 @@ export const STACK_DEPLOY = command({
     if (flags.plan !== undefined) {
       const plan = readPlan(flags.plan, name)
       await requireStackApi(context)
-      const isSaved = 'Request' in plan
-      if (isSaved && flags['compose-file'].length > 0)
+      const isPlanFile = 'Request' in plan
+      if (isPlanFile && flags['compose-file'].length > 0)
         throw new ShoalError(
           'invalid-argument',
           'bad-usage',
           '--compose-file cannot be combined with a plan file, which contains the stack',
         )
-      const request = isSaved ? plan.Request : await readRequest(context, name, flags)
-      const prune = isSaved ? plan.Prune : flags.prune
+      const request = isPlanFile ? plan.Request : await readRequest(context, name, flags)
+      const prune = isPlanFile ? plan.Prune : flags.prune
       return deployRequest(context, name, request, { ...options, prune, planId: plan.PlanID })
     }
     const resolveImage = resolveImageOf(flags['resolve-image'])

@@ -6,17 +6,17 @@ import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
 import { eventText } from '../../output/event-text.ts'
-import { Format, INSPECT_FORMAT } from '../../output/format.ts'
+import { Format, INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { jsonLines } from '../../../base/text/json-lines.ts'
 
-const TYPES = ['service', 'network', 'secret', 'config', 'container']
+const STACK_OBJECT_TYPES = ['service', 'network', 'secret', 'config', 'container']
 
 export const STACK_EVENTS = command({
   usage: '[OPTIONS] STACK',
   examples: ['shoal stack events --since 10m shop'],
   words: [1, 1],
   flags: {
-    format: text(INSPECT_FORMAT),
+    format: text(INSPECT_FORMAT_HELP),
     since: text('Show events since a time, such as 2026-03-01T18:30:00, or 10m for ten minutes ago', { value: 'time' }),
     until: text('Show events until this time, then exit', { value: 'time' }),
   },
@@ -29,7 +29,7 @@ export const STACK_EVENTS = command({
       query: {
         since: momentQuery('since', flags.since, nowMs),
         until: momentQuery('until', flags.until, nowMs),
-        filters: JSON.stringify({ type: TYPES }),
+        filters: JSON.stringify({ type: STACK_OBJECT_TYPES }),
       },
       signal: context.signal,
     })

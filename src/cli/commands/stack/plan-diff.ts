@@ -3,7 +3,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { planRequest } from '../../stack/deploy-to-shoal.ts'
 import { savePlan } from '../../stack/plan-file.ts'
-import { showChanges } from '../../stack/show-changes.ts'
+import { formatChanges } from '../../stack/show-changes.ts'
 import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
 import { FILE_FLAGS, readRequest, revisionNumber, showPlan, TEXT_FORMAT } from './stack-input.ts'
 
@@ -45,6 +45,6 @@ export const STACK_DIFF = command({
     const diff = await context.api().get(stackPath(name, 'diff'), query)
     if (flags.format === 'json') return print(context, JSON.stringify(diff))
     print(context, `From revision ${diff.From} to ${diff.To} of the stack ${name}:`)
-    print(context, showChanges(diff.Changes) || 'Nothing changed.')
+    print(context, formatChanges(diff.Changes) || 'Nothing changed.')
   },
 })

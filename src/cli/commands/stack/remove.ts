@@ -23,8 +23,8 @@ export const STACK_REMOVE = command({
     forEach(context, words, async name => {
       const preview = flags.preview?.trim()
       const stack = preview === undefined ? name : previewStack(name, preview)
-      const isMeant = ({ Of, Name }: PreviewJson): boolean => Of === name && Name === preview
-      if (preview === undefined || (await listPreviews(context)).some(isMeant))
+      const isRequestedPreview = ({ Of, Name }: PreviewJson): boolean => Of === name && Name === preview
+      if (preview === undefined || (await listPreviews(context)).some(isRequestedPreview))
         await removeStack(context, stack, !flags.detach)
       else printError(context, `The stack ${name} has no preview "${preview}"`)
       await warnIfFollowed(context, stack)

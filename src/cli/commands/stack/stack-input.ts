@@ -5,7 +5,7 @@ import { text, toggle, type FlagValues } from '../../command/flag.ts'
 import { convertStack, type ConvertedStack } from '../../../compose/convert/convert-stack.ts'
 import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
 import { convertBuilds, type StackBuild } from '../../stack/convert-builds.ts'
-import { countChanges, showChanges } from '../../stack/show-changes.ts'
+import { countChanges, formatChanges } from '../../stack/show-changes.ts'
 import { isShoalServer, requireStackApi } from '../../stack/stack-services.ts'
 import { loadForCommand, PAUSE_FLAG, STACK_FILE_FLAGS, withPauseAfter } from '../../stack/load-for-command.ts'
 import { writeStack } from '../../../compose/load/write-stack.ts'
@@ -92,7 +92,7 @@ export function shouldWait(
 export function showPlan(context: CliContext, plan: StackPlan, format: string | undefined): void {
   if (plan.HasChanges) context.setExitCode(EXIT_CHANGES)
   if (format === 'json') return print(context, JSON.stringify(plan))
-  print(context, showChanges(plan.Changes))
+  print(context, formatChanges(plan.Changes))
   const count = plan.HasChanges ? countChanges(plan.Changes) : `no changes to the stack ${plan.Name}`
   print(context, `Plan ${plan.ID}: ${count}`)
 }

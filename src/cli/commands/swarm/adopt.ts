@@ -14,7 +14,7 @@ import { command, type Input } from '../../command/command.ts'
 import { count, duration, text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
-import { machineParts, PACKAGE_FLAG, RUN_AGAIN } from '../machine/machine-deps.ts'
+import { machineDeps, PACKAGE_FLAG, RUN_AGAIN } from '../machine/machine-deps.ts'
 
 const TIMEOUT_MS = 120_000
 /** Larger than any swarm's secret limit. Keeps a wrong path, such as a device, from being read forever. */
@@ -59,7 +59,7 @@ async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<v
   const secrets = await readSecretFiles(flags.secret)
   const known = new KnownMachines(context.environment)
   const targets = words.map(word => parseSshTarget(known.find(word)?.SSH ?? word))
-  await using logins = new Logins(machineParts(context))
+  await using logins = new Logins(machineDeps(context))
   const sshHosts = new Set<SshHost>()
   for (const target of targets) sshHosts.add(await logins.open(target))
   const hosts = [...sshHosts].map(adoptHostOf)
@@ -95,7 +95,7 @@ async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<v
         addressPools: pools.length === 0 ? undefined : pools,
       },
       setUp: async plan => {
-        cluster = await setUpShoal([...sshHosts], plan, setUpOptions, machineParts(context))
+        cluster = await setUpShoal([...sshHosts], plan, setUpOptions, machineDeps(context))
       },
       secrets,
       mayReadSecrets: flags['read-secrets'],

@@ -22,8 +22,8 @@ export const SWARM_CA = command({
   words: [0, 0],
   flags: FLAGS,
   run: async (context, { flags, given }) => {
-    const change = ['ca-cert', 'ca-key', 'cert-expiry', 'external-ca'].find(name => given.has(name))
-    if (!flags.rotate && change !== undefined) throw badUsage(`--${change} requires --rotate`)
+    const rotationOnlyFlag = ['ca-cert', 'ca-key', 'cert-expiry', 'external-ca'].find(name => given.has(name))
+    if (!flags.rotate && rotationOnlyFlag !== undefined) throw badUsage(`--${rotationOnlyFlag} requires --rotate`)
     if (flags.rotate) {
       const swarm = await readSwarm(context)
       const spec = swarm.Spec ?? {}

@@ -13,7 +13,7 @@ import { DASHBOARD_FLAGS, HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../..
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 
 /** Docker has no such settings, so they are labels of the cluster. */
-const LABELS = {
+const LABELS_BY_FLAG = {
   'closed-ports': CLOSED_PORTS,
   'immutable-secrets': IMMUTABLE_SECRETS,
   'encrypted-networks': ENCRYPTED_NETWORKS,
@@ -47,8 +47,8 @@ export const SWARM_UPDATE = command({
   },
   run: async (context, { flags, given }) => {
     if (given.size === 0) throw badUsage('nothing to update: see --help for the settings')
-    const labels = Object.entries(LABELS).flatMap(([name, label]): (readonly [string, string])[] =>
-      given.has(name) ? [[label, String(flags[name as keyof typeof LABELS])]] : [],
+    const labels = Object.entries(LABELS_BY_FLAG).flatMap(([name, label]): (readonly [string, string])[] =>
+      given.has(name) ? [[label, String(flags[name as keyof typeof LABELS_BY_FLAG])]] : [],
     )
     labels.push(...httpLabels(flags, given))
     if (flags['renew-network-keys']) labels.push([KEYS_RENEWED, String(context.clock.nowMs())])

@@ -6,7 +6,7 @@ import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { text } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
 import { eventText } from '../../output/event-text.ts'
-import { Format, INSPECT_FORMAT } from '../../output/format.ts'
+import { Format, INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { jsonLines } from '../../../base/text/json-lines.ts'
 
 export const EVENTS = command({
@@ -15,7 +15,7 @@ export const EVENTS = command({
   words: [0, 0],
   flags: {
     filter: filters('Filter the events, such as type=container or event=die', { short: 'f' }),
-    format: text(INSPECT_FORMAT),
+    format: text(INSPECT_FORMAT_HELP),
     since: text('Show events since a time, such as 2026-03-01T18:30:00, or 10m for ten minutes ago'),
     until: text('Show events until this time, then exit'),
   },

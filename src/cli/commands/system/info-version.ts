@@ -2,7 +2,7 @@ import { print, printError } from '../../cli-context.ts'
 import { clientVersion } from '../../client-version.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP, renderObject } from '../../output/format.ts'
 import { infoText } from '../../output/info-text.ts'
 import { clientVersionText, serverVersionText } from '../../output/version-text.ts'
 
@@ -10,7 +10,7 @@ export const INFO = command({
   usage: '[OPTIONS]',
   examples: ['shoal info', "shoal info -f '{{.Swarm.LocalNodeState}}'"],
   words: [0, 0],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { flags: { format = '' } }) => {
     const client = clientVersion(context)
     if (format === '') print(context, `Client:\n Version:    ${client.Version}\n\nServer:`)
@@ -25,7 +25,7 @@ export const VERSIONS = command({
   usage: '[OPTIONS]',
   examples: ['shoal version'],
   words: [0, 0],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { flags: { format = '' } }) => {
     const Client = clientVersion(context)
     if (format === '') print(context, `${clientVersionText(Client)}\n`)

@@ -6,12 +6,13 @@ import { readTroubles } from '../../../client/read-troubles.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP, renderObject } from '../../output/format.ts'
 
 const EXIT_TROUBLE = 2
 /** Smaller ages are not shown, because a host without a manager stamps its troubles with the request's time. */
 const AGE_MIN_MS = 2_000
-const CHECKING = 'A new leader is still checking the cluster, so troubles may be missing. This takes up to a minute.'
+const STILL_CHECKING_NOTE =
+  'A new leader is still checking the cluster, so troubles may be missing. This takes up to a minute.'
 const ROLE_NOTES: Readonly<Record<TroublesJson['Role'], string>> = {
   manager: 'This host is a manager, and knows only its own troubles now.',
   worker: 'This host is a worker. For the troubles of its cluster, run "shoal status" on a manager.',
@@ -22,7 +23,7 @@ export const STATUS = command({
   usage: '[OPTIONS]',
   examples: ['shoal status', 'shoal status --format json'],
   words: [0, 0],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { flags: { format } }) => {
     const status = await readTroubles(context.api())
     print(
@@ -41,7 +42,7 @@ function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: Troubl
     ...[Cluster?.Note, Cluster?.BackupNote].flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),
-    ...(isChecking ? [CHECKING] : Troubles.length === 0 ? [none] : []),
+    ...(isChecking ? [STILL_CHECKING_NOTE] : Troubles.length === 0 ? [none] : []),
   ].join('\n\n')
 }
 

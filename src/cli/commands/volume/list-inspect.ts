@@ -4,7 +4,7 @@ import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { inspectEach } from '../../command/inspect.ts'
 import { listFormat } from '../../container/user-settings.ts'
-import { INSPECT_FORMAT } from '../../output/format.ts'
+import { INSPECT_FORMAT_HELP } from '../../output/format.ts'
 import { FORMAT_HELP, renderListOf } from '../../output/list.ts'
 import { listClusterVolumes, listVolumes } from '../../output/volume-list.ts'
 
@@ -38,7 +38,7 @@ export const VOLUME_INSPECT = command({
   usage: '[OPTIONS] VOLUME [VOLUME...]',
   examples: ['shoal volume inspect shop_data'],
   words: [1],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { words, flags }) => {
     await inspectEach(context, words, flags.format, async name =>
       context.api().get(`/volumes/${encodeURIComponent(name)}`),

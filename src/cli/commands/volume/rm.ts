@@ -31,7 +31,7 @@ export const VOLUME_PRUNE = command({
     if (all && filter['all'] !== undefined) throw badUsage('--all and --filter all=… are mutually exclusive')
     const removed = `all ${all ? '' : 'anonymous '}local volumes not used by at least one container`
     if (!(await confirmPrune(context, force, `This will remove ${removed}.`))) return
-    const given = all ? { ...filter, all: ['true'] } : filter
-    printReclaimed(context, await prune(context, 'volumes', { filters: filterQuery(given) }))
+    const pruneFilters = all ? { ...filter, all: ['true'] } : filter
+    printReclaimed(context, await prune(context, 'volumes', { filters: filterQuery(pruneFilters) }))
   },
 })

@@ -1,11 +1,11 @@
 /** `key=value` lines sorted by key, after a prefix. */
 export function pairLines(
-  before: string,
+  prefix: string,
   pairs: Readonly<Record<string, string>> | null | undefined,
 ): readonly string[] {
   return Object.entries(pairs ?? {})
     .sort(([one], [other]) => (one < other ? -1 : 1))
-    .map(([name, value]) => `${before}${name}=${value}`)
+    .map(([name, value]) => `${prefix}${name}=${value}`)
 }
 
 export function section(heading: string, lines: readonly string[]): readonly string[] {

@@ -54,7 +54,7 @@ function statusLines({ UpdateStatus: status }: Service, nowMs: number): readonly
   ]
 }
 
-function rolloutLines(heading: string, order: string, config: UpdateConfig | null | undefined): readonly string[] {
+function rolloutLines(heading: string, orderLabel: string, config: UpdateConfig | null | undefined): readonly string[] {
   if (!config) return []
   return [
     heading,
@@ -63,7 +63,7 @@ function rolloutLines(heading: string, order: string, config: UpdateConfig | nul
     ` On failure:\t${config.FailureAction ?? ''}`,
     ...((config.Monitor ?? 0) === 0 ? [] : [` Monitoring Period: ${goDuration(config.Monitor ?? 0)}`]),
     ` Max failure ratio: ${config.MaxFailureRatio ?? 0}`,
-    ` ${order}${config.Order ?? ''}`,
+    ` ${orderLabel}${config.Order ?? ''}`,
   ]
 }
 

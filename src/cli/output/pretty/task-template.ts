@@ -44,7 +44,7 @@ export function describeTask(
 }
 
 function containerLines(container: ContainerSpec): readonly string[] {
-  const all = (label: string, items: readonly string[] | null | undefined): readonly string[] =>
+  const listLine = (label: string, items: readonly string[] | null | undefined): readonly string[] =>
     (items ?? []).length === 0 ? [] : [`${label}${(items ?? []).join(' ')} `]
   const references = [...(container.Configs ?? []), ...(container.Secrets ?? [])]
   const files = (name: 'ConfigName' | 'SecretName'): readonly string[] =>
@@ -56,8 +56,8 @@ function containerLines(container: ContainerSpec): readonly string[] {
   return [
     'ContainerSpec:',
     ` Image:\t\t${container.Image ?? ''}`,
-    ...all(' Args:\t\t', container.Args),
-    ...all(' Env:\t\t', container.Env),
+    ...listLine(' Args:\t\t', container.Args),
+    ...listLine(' Env:\t\t', container.Env),
     ...line(' Dir:\t\t', container.Dir),
     ...(typeof container.Init === 'boolean' ? [` Init:\t\t${container.Init}`] : []),
     ...line(' User: ', container.User),

@@ -17,9 +17,9 @@ type AnyObject = Readonly<Record<string, unknown>>
 
 /**
  * An object with fixed keys. Unknown keys are errors, except `x-` ones, which are dropped. Where `docker stack deploy`
- * accepts any key (`isOpen`), they are only warnings in version 3 files.
+ * accepts any key (`isLenient`), they are only warnings in version 3 files.
  */
-export function object<T extends object>(keys: Keys<T>, { isOpen = false } = {}): Shape<T> {
+export function object<T extends object>(keys: Keys<T>, { isLenient = false } = {}): Shape<T> {
   const shapes = new Map(Object.entries<Shape<unknown>>(keys))
   return {
     read(tree, path, reader) {
@@ -31,11 +31,11 @@ export function object<T extends object>(keys: Keys<T>, { isOpen = false } = {})
         if (shape === undefined) {
           if (key.startsWith('x-')) continue
           const message = unknownKey(key, [...shapes.keys()])
-          if (isOpen) reader.doubt(place, [...path, key], message)
+          if (isLenient) reader.warnOrFault(place, [...path, key], message)
           else reader.fault(place, [...path, key], message)
           continue
         }
-        if (shape.isNew === true) reader.exceedsVersion3()
+        if (shape.isComposeOnly === true) reader.markComposeOnly()
         const read = readMember(shape, member, [...path, key], reader, notes)
         if (read !== undefined) value[key] = read
         notes.set(key, { ...notes.get(key), place })
@@ -62,13 +62,13 @@ function readMember(
   reader: Reader,
   notes: Map<string, Note>,
 ): unknown {
-  if (tree.tag !== undefined && reader.hasEarlier) {
-    reader.exceedsVersion3()
+  if (tree.tag !== undefined && reader.honorsMergeTags) {
+    reader.markComposeOnly()
     notes.set(String(path.at(-1)), { place: tree.place, tag: tree.tag })
     if (tree.tag === 'reset') return undefined
   }
-  const isNothing = tree.kind === 'scalar' && tree.value === null
-  return isNothing && shape.isNullable === true ? undefined : shape.read(tree, path, reader)
+  const isNull = tree.kind === 'scalar' && tree.value === null
+  return isNull && shape.isNullable === true ? undefined : shape.read(tree, path, reader)
 }
 
 export function mergeObjects(
@@ -93,12 +93,12 @@ export function mergeObjects(
 }
 
 /**
- * An object with user-defined names. Where `docker stack deploy` accepts any name (`isOpen`), an invalid one is only a
- * warning in version 3 files.
+ * An object with user-defined names. Where `docker stack ` + `deploy` accepts any name (`isLenient`), an invalid one is
+ * only a warning in version 3 files.
  */
 export function named<T>(
   shape: Shape<T>,
-  { names = /^[\w.-]+$/, what = 'name', isOpen = false } = {},
+  { names = /^[\w.-]+$/, what = 'name', isLenient = false } = {},
 ): Shape<Named<T>> {
   return {
     read(tree, path, reader) {
@@ -109,11 +109,11 @@ export function named<T>(
         const isBad = !names.test(key)
         if (isBad && key.startsWith('x-')) continue
         const message = `this ${what} has other characters than letters, digits, ".-_"`
-        if (isBad && isOpen) reader.doubt(place, [...path, key], message)
+        if (isBad && isLenient) reader.warnOrFault(place, [...path, key], message)
         else if (isBad) reader.fault(place, [...path, key], message)
-        const isNothing = member.kind === 'scalar' && member.value === null && member.tag === undefined
+        const isNull = member.kind === 'scalar' && member.value === null && member.tag === undefined
         const read =
-          isNothing && shape.isNullable === true
+          isNull && shape.isNullable === true
             ? reader.places.keep({} as T & object, new Map())
             : (readMember(shape, member, [...path, key], reader, notes) as T | undefined)
         if (read !== undefined) members.push([key, read])
@@ -196,11 +196,11 @@ export function reportRepeated(items: readonly Tree[], path: KeyPath, reader: Re
   const seen = new Map<string, Tree>()
   for (const [index, item] of items.entries()) {
     if (item.kind !== 'scalar') continue
-    const same = `${typeof item.value} ${scalarText(item.value)}`
-    const before = seen.get(same)
+    const identity = `${typeof item.value} ${scalarText(item.value)}`
+    const before = seen.get(identity)
     if (before !== undefined)
       reader.fault(item.place, [...path, index], `${item.source} stands in line ${before.place.line} already`)
-    seen.set(same, item)
+    seen.set(identity, item)
   }
 }
 

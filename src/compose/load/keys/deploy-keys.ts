@@ -13,13 +13,13 @@ import { choice, duration, processors, ratio, size, text, integer } from './scal
 import { nullable, composeOnly, type Shape } from './shape.ts'
 
 /** An enumerated value that only the managers check, because `docker stack deploy` sends any text. */
-const word = (...words: readonly string[]): Shape<string> => choice(words, true)
+const lenientChoice = (...words: readonly string[]): Shape<string> => choice(words, true)
 
 const rollout = (actions: readonly string[]): Shape<RolloutModel> =>
   object<RolloutModel>({
     parallelism: integer(),
     delay: duration,
-    failure_action: word(...actions),
+    failure_action: lenientChoice(...actions),
     monitor: duration,
     max_failure_ratio: ratio,
     order: choice(['start-first', 'stop-first']),
@@ -32,7 +32,7 @@ export const deploy: Shape<DeployModel> = nullable(
   object<DeployModel>({
     mode: choice(['replicated', 'global', 'replicated-job', 'global-job']),
     replicas: integer(),
-    endpoint_mode: word('vip', 'dnsrr'),
+    endpoint_mode: lenientChoice('vip', 'dnsrr'),
     labels: textMap,
     placement: object<PlacementModel>({
       constraints: list(text),
@@ -56,7 +56,7 @@ export const deploy: Shape<DeployModel> = nullable(
       }),
     }),
     restart_policy: object<RestartPolicyModel>({
-      condition: word('none', 'on-failure', 'any'),
+      condition: lenientChoice('none', 'on-failure', 'any'),
       delay: duration,
       max_attempts: integer(),
       window: duration,

@@ -38,7 +38,7 @@ export interface FileSource {
 
 type MaybeExternal = { readonly name?: string; readonly external?: boolean }
 /** Supports the old form `external: { name: x }` of `external: true` with `name: x`. */
-function externalOr<T extends MaybeExternal>(keys: Keys<T>, own: readonly (keyof T)[] = []): Shape<T> {
+function externalOr<T extends MaybeExternal>(keys: Keys<T>, forbiddenIfExternal: readonly (keyof T)[] = []): Shape<T> {
   const plain = object<T>(keys)
   return {
     ...plain,
@@ -52,7 +52,7 @@ function externalOr<T extends MaybeExternal>(keys: Keys<T>, own: readonly (keyof
       if (external === undefined && value.external !== true) return value
       if (external?.name !== undefined && value.name !== undefined)
         reader.fault(tree.place, path, 'the name stands both in "name" and in "external"; keep "name"')
-      for (const key of own)
+      for (const key of forbiddenIfExternal)
         if (value[key] !== undefined)
           reader.fault(tree.place, path, `it exists already, by "external", so "${String(key)}" says nothing of it`)
       const name = external?.name ?? value.name ?? String(path.at(-1))
@@ -106,11 +106,11 @@ const clusterVolume = object<ClusterVolumeModel>(
       preferred: topologies,
     }),
     capacity_range: object<NonNullable<ClusterVolumeModel['capacity_range']>>({
-      required_bytes: size({ isPlain: true }),
-      limit_bytes: size({ isPlain: true }),
+      required_bytes: size({ acceptsNumber: true }),
+      limit_bytes: size({ acceptsNumber: true }),
     }),
   },
-  { isOpen: true },
+  { isLenient: true },
 )
 
 const volume = nullable(
@@ -161,7 +161,7 @@ export const file: Shape<FileSource> = object<FileSource>({
     ),
   ),
   services: named(service, { what: 'name of a service' }),
-  networks: named(network, { isOpen: true }),
+  networks: named(network, { isLenient: true }),
   volumes: named(volume),
   secrets: named(secret),
   configs: named(config),

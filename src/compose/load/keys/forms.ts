@@ -11,7 +11,10 @@ import { nullable, refuse, composeOnly, type Reader, type Shape } from './shape.
 export function orText<T>(
   long: Shape<T>,
   ofText: (text: string) => T,
-  { isNew = false, plain = text }: { readonly isNew?: boolean; readonly plain?: Shape<string> } = {},
+  {
+    isLongFormComposeOnly = false,
+    plain = text,
+  }: { readonly isLongFormComposeOnly?: boolean; readonly plain?: Shape<string> } = {},
 ): Shape<T> {
   return {
     ...long,
@@ -20,7 +23,7 @@ export function orText<T>(
         const value = plain.read(tree, path, reader)
         return value === undefined ? undefined : ofText(value)
       }
-      if (isNew && tree.kind === 'map') reader.exceedsVersion3()
+      if (isLongFormComposeOnly && tree.kind === 'map') reader.markComposeOnly()
       return long.read(tree, path, reader)
     },
   }
@@ -40,7 +43,7 @@ export function orNames<T extends object>(long: Shape<Named<T>>, ofName: () => T
 }
 
 const fileReference = orText<FileReferenceModel>(
-  object<FileReferenceModel>({ source: text, target: text, uid: text, gid: text, mode: fileMode }, { isOpen: true }),
+  object<FileReferenceModel>({ source: text, target: text, uid: text, gid: text, mode: fileMode }, { isLenient: true }),
   source => ({ source }),
 )
 /** References of a service to secrets or configs. */
@@ -76,7 +79,7 @@ const longDependencies: Shape<Named<DependencyModel>> = {
   ...named(dependency),
   read(tree, path, reader) {
     if (tree.kind === 'map') {
-      reader.exceedsVersion3()
+      reader.markComposeOnly()
       for (const { key, value } of tree.entries)
         if (value.kind === 'map' && !value.entries.some(entry => entry.key === 'condition'))
           reader.fault(value.place, [...path, key], 'the condition is missing: service_started, service_healthy, …')
@@ -98,16 +101,16 @@ const ulimit: Shape<UlimitModel> = {
   read(tree, path, reader) {
     if (tree.kind === 'map') {
       const limit = longUlimit.read(tree, path, reader)
-      const isWhole = ['soft', 'hard'].every(key => tree.entries.some(entry => entry.key === key))
-      if (!isWhole) reader.fault(tree.place, path, 'a limit has both soft and hard, or is one number')
-      return isWhole ? limit : undefined
+      const hasBothLimits = ['soft', 'hard'].every(key => tree.entries.some(entry => entry.key === key))
+      if (!hasBothLimits) reader.fault(tree.place, path, 'a limit has both soft and hard, or is one number')
+      return hasBothLimits ? limit : undefined
     }
     const both = integer({ from: -1 }).read(tree, path, reader)
     return both === undefined ? undefined : { soft: both, hard: both }
   },
   write: ({ soft, hard }) => (soft === hard ? soft : { soft, hard }),
 }
-export const ulimits: Shape<Named<UlimitModel>> = named(ulimit, { names: /^[a-z]+$/, what: 'limit', isOpen: true })
+export const ulimits: Shape<Named<UlimitModel>> = named(ulimit, { names: /^[a-z]+$/, what: 'limit', isLenient: true })
 
 /** `name:address`, or a mapping from names to one or more addresses. */
 export const hosts: Shape<Texts> = {
@@ -147,7 +150,7 @@ export const devices: Shape<readonly DeviceModel[]> = {
         const [source = '', target = source, permissions] = line.split(':')
         return permissions === undefined ? { source, target } : { source, target, permissions }
       },
-      { isNew: true },
+      { isLongFormComposeOnly: true },
     ),
     { isSet: true, key: ({ source = '', target = source }) => target },
   ),

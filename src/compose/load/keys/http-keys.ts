@@ -6,7 +6,7 @@ import { FALSE, TRUE } from './scalars.ts'
 import { refuse, type Shape } from './shape.ts'
 
 /** Any scalar as text. Numbers and booleans keep their spelling, because YAML would turn 1.10 into 1.1. */
-const word: Shape<string> = {
+const anyScalar: Shape<string> = {
   read(tree, path, reader) {
     if (tree.kind !== 'scalar' || tree.value === null) return refuse(tree, path, reader, 'a text or number')
     if (tree.isBroken === true) return undefined
@@ -15,64 +15,65 @@ const word: Shape<string> = {
 }
 
 /** Like `anyScalar`, but maps any spelling of true to `trueText`, and of false to `falseText`. */
-function wordOrBoolean(on: string, off: string): Shape<string> {
+function scalarOrBoolean(trueText: string, falseText: string): Shape<string> {
   return {
     read(tree, path, reader) {
-      const value = word.read(tree, path, reader)
+      const value = anyScalar.read(tree, path, reader)
       if (value === undefined) return undefined
-      return TRUE.test(value) ? on : FALSE.test(value) ? off : value
+      return TRUE.test(value) ? trueText : FALSE.test(value) ? falseText : value
     },
   }
 }
 
 /** A later file replaces the list: appending would widen `allow`, and keep the hosts of another environment. */
-const words: Shape<Texts> = replaced({
+const scalarList: Shape<Texts> = replaced({
   read: (tree, path, reader) =>
     tree.kind === 'scalar'
-      ? keepList([{ value: word.read(tree, path, reader), place: tree.place }], reader.places)
-      : list(word).read(tree, path, reader),
+      ? keepList([{ value: anyScalar.read(tree, path, reader), place: tree.place }], reader.places)
+      : list(anyScalar).read(tree, path, reader),
 })
 
 /** A header without a value is removed. */
 const headers: Shape<TextMap> = named<string>(
   {
-    read: (tree, path, reader) => (tree.kind === 'scalar' && tree.value === null ? '' : word.read(tree, path, reader)),
+    read: (tree, path, reader) =>
+      tree.kind === 'scalar' && tree.value === null ? '' : anyScalar.read(tree, path, reader),
   },
   { names: /^/ },
 )
 
 const keys: Keys<HttpSetModel> = {
-  host: words,
-  port: word,
-  path: words,
-  strip: words,
-  tls: wordOrBoolean('auto', 'off'),
-  redirect: wordOrBoolean('https', 'off'),
-  www: word,
-  protocol: word,
-  timeout: word,
-  'websocket-timeout': word,
-  retry: wordOrBoolean('true', 'false'),
-  'server-name': word,
-  verify: wordOrBoolean('true', 'false'),
-  sticky: wordOrBoolean('true', 'false'),
-  weight: word,
-  auth: word,
-  'forward-auth': word,
-  'forward-auth-headers': words,
-  allow: words,
-  rate: word,
-  body: word,
-  cors: words,
-  'cors-methods': words,
-  'cors-headers': words,
-  'cors-expose': words,
-  'cors-credentials': wordOrBoolean('true', 'false'),
-  'cors-max-age': word,
-  compress: words,
-  'redirect-paths': words,
-  maintenance: wordOrBoolean('true', 'false'),
-  'maintenance-allow': words,
+  host: scalarList,
+  port: anyScalar,
+  path: scalarList,
+  strip: scalarList,
+  tls: scalarOrBoolean('auto', 'off'),
+  redirect: scalarOrBoolean('https', 'off'),
+  www: anyScalar,
+  protocol: anyScalar,
+  timeout: anyScalar,
+  'websocket-timeout': anyScalar,
+  retry: scalarOrBoolean('true', 'false'),
+  'server-name': anyScalar,
+  verify: scalarOrBoolean('true', 'false'),
+  sticky: scalarOrBoolean('true', 'false'),
+  weight: anyScalar,
+  auth: anyScalar,
+  'forward-auth': anyScalar,
+  'forward-auth-headers': scalarList,
+  allow: scalarList,
+  rate: anyScalar,
+  body: anyScalar,
+  cors: scalarList,
+  'cors-methods': scalarList,
+  'cors-headers': scalarList,
+  'cors-expose': scalarList,
+  'cors-credentials': scalarOrBoolean('true', 'false'),
+  'cors-max-age': anyScalar,
+  compress: scalarList,
+  'redirect-paths': scalarList,
+  maintenance: scalarOrBoolean('true', 'false'),
+  'maintenance-allow': scalarList,
   headers,
   'request-headers': headers,
 }
@@ -91,7 +92,7 @@ export const http: Shape<HttpModel> = {
     }
     if (tree.kind === 'scalar' && typeof tree.value !== 'string')
       return refuse(tree, path, reader, 'a host name, a list of them or a mapping')
-    const host = words.read(tree, path, reader)
+    const host = scalarList.read(tree, path, reader)
     return reader.places.keep({ host }, new Map([['host', { place: tree.place }]]))
   },
 }

@@ -26,13 +26,16 @@ const longMount = object<Omit<MountModel, 'relative'>>({
       recursive: choice(['enabled', 'disabled', 'writable', 'readonly'], true),
       selinux: choice(['z', 'Z'], true),
     },
-    { isOpen: true },
+    { isLenient: true },
   ),
   volume: object<NonNullable<MountModel['volume']>>(
     { nocopy: yesNo, subpath: text, labels: textMap },
-    { isOpen: true },
+    { isLenient: true },
   ),
-  tmpfs: object<NonNullable<MountModel['tmpfs']>>({ size: size({ isPlain: true }), mode: fileMode }, { isOpen: true }),
+  tmpfs: object<NonNullable<MountModel['tmpfs']>>(
+    { size: size({ acceptsNumber: true }), mode: fileMode },
+    { isLenient: true },
+  ),
   image: composeOnly(object<NonNullable<MountModel['image']>>({ subpath: text })),
 })
 
@@ -65,7 +68,8 @@ function mountOf(tree: Tree, path: KeyPath, reader: Reader): MountModel | undefi
   if (tree.kind === 'map') {
     const keys = tree.entries.map(entry => entry.key)
     if (!keys.includes('type')) reader.fault(tree.place, path, `the type is missing: ${TYPES.join(', ')}`)
-    else if (!keys.includes('target')) reader.doubt(tree.place, path, 'the path in the containers is missing: target')
+    else if (!keys.includes('target'))
+      reader.warnOrFault(tree.place, path, 'the path in the containers is missing: target')
   }
   if (mount.type !== 'bind') return mount
   if (mount.source === undefined || mount.source === '') {
@@ -128,7 +132,11 @@ function mountOptions(tree: ScalarTree, options: readonly string[], path: KeyPat
     else if (PROPAGATIONS.includes(option)) result = { ...result, bind: { ...result.bind, propagation: option } }
     else if (option === 'z' || option === 'Z') result = { ...result, bind: { ...result.bind, selinux: option } }
     else if (!['cached', 'delegated', 'consistent'].includes(option))
-      reader.doubt(tree.place, path, `the option "${option}" is not known; there are ro, rw, nocopy, z, Z and rshared`)
+      reader.warnOrFault(
+        tree.place,
+        path,
+        `the option "${option}" is not known; there are ro, rw, nocopy, z, Z and rshared`,
+      )
   }
   return result
 }

@@ -16,7 +16,7 @@ const longPort = object<PortModel>({
   published: {
     read(tree, path, reader) {
       // A literal empty value means that the cluster assigns the port.
-      if (tree.kind === 'scalar' && tree.value === '' && tree.isFilledIn !== true) return undefined
+      if (tree.kind === 'scalar' && tree.value === '' && tree.isInterpolated !== true) return undefined
       return integer({ to: PORT_MAX }).read(tree, path, reader)
     },
   },
@@ -45,19 +45,26 @@ export const ports: Shape<readonly PortModel[]> = {
     return deduplicate(keepList(read, reader.places), reader, portKey)
   },
   merge(earlier, later, places) {
-    const own = new Set(later)
+    const laterPorts = new Set(later)
     const byNumber = new Map<number | undefined, PortModel[]>()
     for (const port of later)
       if (byNumber.get(port.published)?.push(port) === undefined) byNumber.set(port.published, [port])
     const successor = (port: PortModel): PortModel | undefined =>
       port.published === undefined ? undefined : byNumber.get(port.published)?.find(other => takesPlaceOf(other, port))
-    return joinLists(earlier, later, places, port => portKey(own.has(port) ? port : (successor(port) ?? port)))
+    return joinLists(earlier, later, places, port => portKey(laterPorts.has(port) ? port : (successor(port) ?? port)))
   },
-  write: value => value.map(port => withAddress(port) ?? longPort.write?.(port)),
+  write: value => value.map(port => shortFormWithHostIp(port) ?? longPort.write?.(port)),
 }
 
 /** Version 3 files support a host address only in the short form. */
-function withAddress({ host_ip: ip, target, published, protocol, mode, ...more }: PortModel): string | undefined {
+function shortFormWithHostIp({
+  host_ip: ip,
+  target,
+  published,
+  protocol,
+  mode,
+  ...more
+}: PortModel): string | undefined {
   if (ip === undefined || mode !== 'ingress' || protocol === undefined || Object.keys(more).length > 0) return undefined
   return `${ip.includes(':') ? `[${ip}]` : ip}:${published ?? ''}:${target ?? ''}/${protocol}`
 }
@@ -82,7 +89,7 @@ function expandRange(tree: MapTree, reader: Reader): readonly MapTree[] {
   const text = published?.kind === 'scalar' ? scalarText(published.value) : ''
   const range = text.includes('-') ? portRange(text) : undefined
   if (range === undefined) return [tree]
-  reader.exceedsVersion3()
+  reader.markComposeOnly()
   spendOnRange(range.to - range.from, tree.entries.length, tree, reader)
   return Array.from({ length: range.to - range.from + 1 }, (_, index) => ({
     ...tree,
@@ -95,7 +102,7 @@ function expandRange(tree: MapTree, reader: Reader): readonly MapTree[] {
 function portsOf(tree: Tree, path: KeyPath, reader: Reader): readonly PortModel[] {
   if (tree.kind === 'map') {
     if (!tree.entries.some(entry => entry.key === 'target'))
-      reader.doubt(tree.place, path, 'the port of the containers is missing: target')
+      reader.warnOrFault(tree.place, path, 'the port of the containers is missing: target')
     return expandRange(tree, reader).flatMap(each => longPort.read(each, path, reader) ?? [])
   }
   const isShort = tree.kind === 'scalar' && ['string', 'number'].includes(typeof tree.value)

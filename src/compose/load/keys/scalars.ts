@@ -39,15 +39,15 @@ export const textOrNumber: Shape<string> = {
  * An enumerated value. With `isLenient`, an unknown value is only a warning in version 3 files; the managers validate
  * it.
  */
-export function choice<T extends string>(words: readonly T[], isOpen = false): Shape<T> {
+export function choice<T extends string>(words: readonly T[], isLenient = false): Shape<T> {
   return {
     read(tree, path, reader) {
       const value = text.read(tree, path, reader)
       if (value === undefined || words.includes(value as T)) return value as T | undefined
       const message = `"${value}" is not known here; there are ${words.join(', ')}`
-      if (!isOpen) reader.fault(tree.place, path, message)
-      else reader.doubt(tree.place, path, message)
-      return isOpen ? (value as T) : undefined
+      if (!isLenient) reader.fault(tree.place, path, message)
+      else reader.warnOrFault(tree.place, path, message)
+      return isLenient ? (value as T) : undefined
     },
   }
 }
@@ -97,9 +97,9 @@ export const yesNo: Shape<boolean> = {
     if (typeof tree.value === 'boolean') return tree.value
     if (typeof tree.value === 'string') {
       if (tree.value === 'true' || tree.value === 'false') return tree.value === 'true'
-      const isFree = tree.isFilledIn === true || reader.dialect === 'compose'
-      if (isFree && TRUE.test(tree.value)) return true
-      if (isFree && FALSE.test(tree.value)) return false
+      const acceptsSynonyms = tree.isInterpolated === true || reader.dialect === 'compose'
+      if (acceptsSynonyms && TRUE.test(tree.value)) return true
+      if (acceptsSynonyms && FALSE.test(tree.value)) return false
     }
     return refuse(tree, path, reader, withCause(tree, 'true or false'))
   },
@@ -116,20 +116,20 @@ export const duration: Shape<Duration> = {
   write: goDuration,
 }
 
-/** A size in bytes, written as text. `isPlain` also accepts numbers. `canLack` also accepts -1, for no limit. */
-export function size({ isPlain = false, canLack = false } = {}): Shape<Size> {
+/** A size in bytes, written as text. With `allowsUnlimited`, -1 means no limit. */
+export function size({ acceptsNumber = false, allowsUnlimited = false } = {}): Shape<Size> {
   const wanted = 'a size such as 64M or 1.5g'
   return {
     read(tree, path, reader) {
       const value = tree.kind === 'scalar' ? tree.value : undefined
-      if (typeof value === 'number' && isPlain && (value >= 0 || (canLack && value === -1))) return value
-      if (typeof value === 'string' && canLack && value === '-1') return -1
+      if (typeof value === 'number' && acceptsNumber && (value >= 0 || (allowsUnlimited && value === -1))) return value
+      if (typeof value === 'string' && allowsUnlimited && value === '-1') return -1
       const parsed = typeof value === 'string' ? parseBinarySize(value) : undefined
       if (parsed !== undefined) return parsed
       const hint = typeof value === 'number' ? `; put it in quotes: "${value}"` : ''
       return refuse(tree, path, reader, withCause(tree, wanted + hint))
     },
-    write: bytes => (isPlain && bytes === -1 ? bytes : String(bytes)),
+    write: bytes => (acceptsNumber && bytes === -1 ? bytes : String(bytes)),
   }
 }
 
@@ -156,7 +156,7 @@ export const fileMode: Shape<number> = {
 }
 function modeOf(tree: ScalarTree, reader: Reader): number | undefined {
   const digits = scalarText(tree.value)
-  if (tree.isFilledIn === true && reader.dialect === 'stack' && /^\d+$/.test(digits)) return Number(digits)
+  if (tree.isInterpolated === true && reader.dialect === 'stack' && /^\d+$/.test(digits)) return Number(digits)
   return /^(0o?)?[0-7]+$/.test(digits) ? parseInt(digits.replace('o', ''), 8) : undefined
 }
 

@@ -33,10 +33,10 @@ const microseconds: Shape<Duration> = {
   read: (tree, path, reader) =>
     isText(tree) && !/^[-+]?\d+$/.test(tree.value)
       ? duration.read(tree, path, reader)
-      : scaled(integer({ from: -1 }).read(tree, path, reader)),
+      : microsToNanos(integer({ from: -1 }).read(tree, path, reader)),
   write: ns => ns / 1000,
 }
-function scaled(count: number | undefined): number | undefined {
+function microsToNanos(count: number | undefined): number | undefined {
   return count === undefined ? undefined : count * 1000
 }
 
@@ -66,7 +66,7 @@ const health = object<HealthcheckModel>({
 const envFile = forms.orText(
   forms.withRequiredKeys(object<EnvFileSource>({ path: localPath, required: yesNo, format: choice(['raw']) }), 'path'),
   path => ({ path }),
-  { isNew: true, plain: localPath },
+  { isLongFormComposeOnly: true, plain: localPath },
 )
 const listOfEnvFiles = list(envFile, { isSet: true, key: ({ path }) => path })
 const envFiles: Shape<readonly EnvFileSource[]> = {
@@ -81,7 +81,8 @@ const variables: typeof pairs = {
   read(tree, path, reader) {
     const read = pairs.read(tree, path, reader)
     for (const name of Object.keys(read ?? {}))
-      if (/\s$/.test(name)) reader.doubt(tree.place, [...path, name], 'the name of the variable ends with a blank')
+      if (/\s$/.test(name))
+        reader.warnOrFault(tree.place, [...path, name], 'the name of the variable ends with a blank')
     return read
   },
 }
@@ -179,10 +180,10 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
         : (logging.merge?.(earlier, later, places) ?? later),
   },
   mac_address: text,
-  mem_limit: composeOnly(size({ isPlain: true })),
-  mem_reservation: composeOnly(size({ isPlain: true })),
+  mem_limit: composeOnly(size({ acceptsNumber: true })),
+  mem_reservation: composeOnly(size({ acceptsNumber: true })),
   mem_swappiness: composeOnly(integer({ to: 100 })),
-  memswap_limit: composeOnly(size({ isPlain: true, canLack: true })),
+  memswap_limit: composeOnly(size({ acceptsNumber: true, allowsUnlimited: true })),
   models: composeOnly(
     forms.orNames(
       named(
@@ -237,7 +238,7 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
   scale: composeOnly(integer()),
   secrets: forms.fileReferences,
   security_opt: texts,
-  shm_size: size({ isPlain: true }),
+  shm_size: size({ acceptsNumber: true }),
   stdin_open: yesNo,
   stop_grace_period: duration,
   stop_signal: text,

@@ -13,16 +13,16 @@ export interface Reader {
   readonly places: Places
   readonly budget: Budget
   /** Whether `!reset` and `!override` take effect. False for a single version 3 file. */
-  readonly hasEarlier: boolean
+  readonly honorsMergeTags: boolean
   fault(place: Place, path: KeyPath, message: string): void
   /**
    * Reports a value that `docker stack deploy` accepts, but the managers refuse or ignore. An error only in files
    * beyond version 3.
    */
-  doubt(place: Place, path: KeyPath, message: string): void
+  warnOrFault(place: Place, path: KeyPath, message: string): void
   warn(place: Place, path: KeyPath, message: string): void
   /** Called for content that `docker stack deploy` refuses. The file is then read by the Compose specification. */
-  readonly exceedsVersion3: () => void
+  readonly markComposeOnly: () => void
 }
 
 /** Defines how a kind of value is read, merged with that of an earlier file, and written. */
@@ -33,13 +33,13 @@ export interface Shape<T> {
   merge?(earlier: T, later: T, places: Places): T
   /** Default: the value is written unchanged. */
   write?(value: T): unknown
-  readonly isNew?: boolean
+  readonly isComposeOnly?: boolean
   readonly isNullable?: boolean
 }
 
 /** Marks a key that `docker stack deploy` refuses. */
 export function composeOnly<T>(shape: Shape<T>): Shape<T> {
-  return { ...shape, isNew: true }
+  return { ...shape, isComposeOnly: true }
 }
 /** Marks a key that may have no value. */
 export function nullable<T>(shape: Shape<T>): Shape<T> {

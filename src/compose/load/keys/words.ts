@@ -30,7 +30,7 @@ export const healthTest: Shape<Texts> = replaced({
     const words = list(text).read(tree, path, reader)
     const [first] = words ?? []
     if (first !== undefined && !['CMD', 'CMD-SHELL', 'NONE'].includes(first))
-      reader.doubt(tree.place, path, `the list begins with CMD, CMD-SHELL or NONE: [CMD, ${first}, …]`)
+      reader.warnOrFault(tree.place, path, `the list begins with CMD, CMD-SHELL or NONE: [CMD, ${first}, …]`)
     return words
   },
 })

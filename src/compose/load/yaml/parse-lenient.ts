@@ -23,14 +23,14 @@ export function parseLenient(text: string, guard: ParseGuard): Parsed {
   let parsed = first
   const lines = text.split('\n')
   const repaired = new Map<number, number>()
-  const again = { bytes: 0, values: 0 }
-  const counting = { ...guard, value: () => void again.values++, document: () => undefined }
-  while (repaired.size < REPAIRS_MAX && again.bytes < REPARSED_MAX.bytes && again.values < REPARSED_MAX.values) {
+  const reparsed = { bytes: 0, values: 0 }
+  const counting = { ...guard, value: () => void reparsed.values++, document: () => undefined }
+  while (repaired.size < REPAIRS_MAX && reparsed.bytes < REPARSED_MAX.bytes && reparsed.values < REPARSED_MAX.values) {
     const line = lineToIndent(parsed)
     if (line === undefined || repaired.has(line) || lines[line - 1] === undefined) break
     lines[line - 1] = INDENT + (lines[line - 1] ?? '')
     repaired.set(line, INDENT.length)
-    again.bytes += text.length
+    reparsed.bytes += text.length
     parsed = parse(lines.join('\n'), repaired, counting)
   }
   return parsed.documents.every(document => document.errors.length === 0) ? parsed : first

@@ -36,7 +36,7 @@ function wholeNumber(text: string): bigint | undefined {
   const match = /^([-+]?)(?:0x([\da-f]+)|0b([01]+)|0o?([0-7]+)|(0|[1-9]\d*))$/i.exec(text)
   if (match === null) return undefined
   const [, sign, hexadecimal, binary, octal, decimal] = match
-  const size = BigInt(
+  const magnitude = BigInt(
     hexadecimal !== undefined
       ? `0x${hexadecimal}`
       : binary !== undefined
@@ -45,7 +45,7 @@ function wholeNumber(text: string): bigint | undefined {
           ? `0o${octal}`
           : (decimal ?? '0'),
   )
-  return sign === '-' ? -size : size
+  return sign === '-' ? -magnitude : magnitude
 }
 
 /** A date with or without time. It keeps its text, because Docker prints it in Go's format. */
@@ -53,10 +53,10 @@ function dateOf(source: string): Scalar | undefined {
   const day = DAY.exec(source)?.groups
   const rest = REST.map(pattern => pattern.exec(day?.['rest'] ?? '?')).find(match => match !== null)
   if (day === undefined || rest === undefined) return undefined
-  const two = (part = '0'): string => part.padStart(2, '0')
+  const twoDigits = (part = '0'): string => part.padStart(2, '0')
   const { hour, minute, second, fraction = '', zone = 'Z' } = rest.groups ?? {}
-  const date = `${day['year'] ?? ''}-${two(day['month'])}-${two(day['day'])}`
-  const time = `${two(hour)}:${two(minute)}:${two(second)}`
+  const date = `${day['year'] ?? ''}-${twoDigits(day['month'])}-${twoDigits(day['day'])}`
+  const time = `${twoDigits(hour)}:${twoDigits(minute)}:${twoDigits(second)}`
   const moment = new Date(`${date}T${time}Z`)
   if (Number.isNaN(moment.getTime()) || !moment.toISOString().startsWith(`${date}T${time}`)) return undefined
   const offset = zone.replace(':', '')
@@ -76,7 +76,7 @@ export function scalarText(value: Scalar, dialect: 'stack' | 'compose' = 'stack'
 function floatText(float: number): string {
   if (Number.isNaN(float)) return 'NaN'
   if (!Number.isFinite(float)) return float > 0 ? '+Inf' : '-Inf'
-  const size = Math.abs(float)
-  if (size === 0 || (size >= 1e-4 && size < 1e21)) return Object.is(float, -0) ? '-0' : String(float)
+  const magnitude = Math.abs(float)
+  if (magnitude === 0 || (magnitude >= 1e-4 && magnitude < 1e21)) return Object.is(float, -0) ? '-0' : String(float)
   return float.toExponential().replace(/e([-+])(\d)$/, 'e$10$2')
 }

@@ -84,9 +84,9 @@ class TreeBuilder {
     return this.#node(node, this.#placeAt(0))
   }
 
-  #node(node: unknown, absentAt: Place): Tree {
+  #node(node: unknown, fallbackPlace: Place): Tree {
     if (isAlias(node)) {
-      const place = this.#placeOf(node, absentAt)
+      const place = this.#placeOf(node, fallbackPlace)
       const target = this.#anchors.get(node.source)
       if (target !== undefined) {
         const extent = this.#extentOf(target)
@@ -95,18 +95,18 @@ class TreeBuilder {
         return target
       }
       this.#report(place, `*${node.source} stands for &${node.source}, which does not stand before it`)
-      return nothing(place)
+      return nullTree(place)
     }
-    if (++this.#depth > DEPTH_MAX) throw tooDeep(this.#placeOf(node, absentAt))
-    const tree = this.#value(node, absentAt)
+    if (++this.#depth > DEPTH_MAX) throw tooDeep(this.#placeOf(node, fallbackPlace))
+    const tree = this.#value(node, fallbackPlace)
     this.#depth--
     const anchor = (node as { anchor?: string } | null)?.anchor
     if (anchor !== undefined) this.#anchors.set(anchor, tree)
     return tree
   }
 
-  #value(node: unknown, absentAt: Place): Tree {
-    const place = this.#placeOf(node, absentAt)
+  #value(node: unknown, fallbackPlace: Place): Tree {
+    const place = this.#placeOf(node, fallbackPlace)
     const name = (node as { tag?: string } | null)?.tag
     const located = { place, ...tagOf(name) }
     if (isMap(node)) return { kind: 'map', entries: this.#entries(node.items, place), ...located }
@@ -123,7 +123,7 @@ class TreeBuilder {
     if (kind === undefined || kind === '!override') return isPlain ? plainScalar(source) : source
     if (kind === tag) return source
     const value = plainScalar(source)
-    const isRight =
+    const matchesTag =
       kind === 'int'
         ? typeof value === 'number' || typeof value === 'bigint'
         : kind === 'float'
@@ -131,12 +131,12 @@ class TreeBuilder {
           : kind === 'bool'
             ? typeof value === 'boolean'
             : kind !== 'null' || value === null
-    if (!isRight) this.#report(place, `"${source}" is no !!${kind}`)
+    if (!matchesTag) this.#report(place, `"${source}" is no !!${kind}`)
     return value
   }
 
   #entries(items: readonly { readonly key: unknown; readonly value: unknown }[], at: Place): readonly MapEntry[] {
-    const own = new Map<string, MapEntry>()
+    const explicitEntries = new Map<string, MapEntry>()
     const merged: MapEntry[] = []
     let hasMerge = false
     for (const { key, value } of items) {
@@ -147,17 +147,17 @@ class TreeBuilder {
         continue
       }
       const entry = { key: name.value, place: name.place, value: this.#node(value, name.place) }
-      const before = own.get(entry.key)
+      const before = explicitEntries.get(entry.key)
       if (before !== undefined)
         this.#report(entry.place, `the key "${entry.key}" stands in line ${before.place.line} already`)
-      own.set(entry.key, entry)
+      explicitEntries.set(entry.key, entry)
       if (entry.key !== '<<' || !isScalar(key) || key.type !== 'PLAIN') continue
       for (const each of this.#merged(entry.value)) merged.push(each)
       hasMerge = true
     }
-    if (hasMerge) own.delete('<<')
-    const seen = new Set(own.keys())
-    return [...own.values(), ...merged.filter(entry => !seen.has(entry.key) && seen.add(entry.key))]
+    if (hasMerge) explicitEntries.delete('<<')
+    const seen = new Set(explicitEntries.keys())
+    return [...explicitEntries.values(), ...merged.filter(entry => !seen.has(entry.key) && seen.add(entry.key))]
   }
 
   /** Resolves `<<`: of several mappings, the first one with a key wins. */
@@ -185,9 +185,9 @@ class TreeBuilder {
     return extent
   }
 
-  #placeOf(node: unknown, absentAt: Place): Place {
+  #placeOf(node: unknown, fallbackPlace: Place): Place {
     const offset = (node as { range?: readonly number[] | null } | null)?.range?.[0]
-    return offset === undefined ? absentAt : this.#placeAt(offset)
+    return offset === undefined ? fallbackPlace : this.#placeAt(offset)
   }
 }
 
@@ -197,7 +197,7 @@ function tagOf(name: string | undefined): Pick<Tree, 'tag'> {
 function tooDeep(place: Place): Error {
   return tooLarge(`the values are nested more than ${DEPTH_MAX} levels deep`, place)
 }
-function nothing(place: Place): Tree {
+function nullTree(place: Place): Tree {
   return { kind: 'scalar', value: null, source: '', place }
 }
 function badKey(source: string): string {
@@ -215,9 +215,9 @@ function describeSyntax(
   const lines = text.split('\n')
   const ownCause = foreignCharacter(lines[place.line - 1] ?? '')
   // The parser accepts some malformed keys, and fails only at a later line.
-  const other = ownCause === undefined ? lines.findIndex(line => STRANGE_KEY.test(line)) : -1
-  const blamed = other < 0 ? place : { ...place, line: other + 1, column: 1 }
-  const cause = ownCause ?? (other < 0 ? undefined : foreignCharacter(lines[other] ?? ''))
+  const malformedKeyLine = ownCause === undefined ? lines.findIndex(line => STRANGE_KEY.test(line)) : -1
+  const blamed = malformedKeyLine < 0 ? place : { ...place, line: malformedKeyLine + 1, column: 1 }
+  const cause = ownCause ?? (malformedKeyLine < 0 ? undefined : foreignCharacter(lines[malformedKeyLine] ?? ''))
   const meaning = MEANINGS.find(([code, message]) => code === fault.code && message.test(fault.message))?.[2]
   const plain = meaning ?? fault.message.charAt(0).toLowerCase() + fault.message.slice(1)
   const usesParserMessage = cause === undefined || (fault.code === 'TAB_AS_INDENT' && cause.includes('tab'))

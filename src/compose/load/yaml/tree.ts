@@ -27,7 +27,7 @@ export interface ScalarTree extends Located {
   /** The text in the file, without quotes. */
   readonly source: string
   /** The text had a variable, so its type depends on the key. */
-  readonly isFilledIn?: boolean
+  readonly isInterpolated?: boolean
   /** An error was reported already, so readers must not report another. */
   readonly isBroken?: boolean
 }

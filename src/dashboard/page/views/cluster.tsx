@@ -24,12 +24,14 @@ export function ClusterView(): VNode {
   const listed = new Set(troubleGroups.map(({ key }) => key))
   const updates = services.filter(({ service }) => isUpdating(service) && !listed.has(service.id))
   const isUnknown = isStale || troubles.error !== undefined
-  const checked = troubles.value?.Incomplete ? 'No troubles found so far' : 'Nothing needs attention'
-  const calm = isUnknown ? 'The present state is unknown' : troubles.value ? checked : 'Cluster'
+  const allClearTitle = troubles.value?.Incomplete ? 'No troubles found so far' : 'Nothing needs attention'
+  const noTroublesTitle = isUnknown ? 'The present state is unknown' : troubles.value ? allClearTitle : 'Cluster'
   const backupNote = troubles.value?.Cluster?.BackupNote
   const outage = outageHeadline(troubleGroups)
   const title =
-    troubleGroups.length === 0 ? calm : `${counted(troubleGroups.length, 'thing needs', 'things need')} attention`
+    troubleGroups.length === 0
+      ? noTroublesTitle
+      : `${counted(troubleGroups.length, 'thing needs', 'things need')} attention`
   const text =
     `${isStale ? 'Last known: ' : ''}${total('running').toLocaleString('en')} of ${counted(total('wanted'), 'task')} ` +
     `running on ${counted(overview.nodes.size, 'node')}.` +

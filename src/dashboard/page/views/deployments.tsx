@@ -7,7 +7,7 @@ import { Mark, Panel, When } from '../components.tsx'
 import { PlannedChange } from '../plan.tsx'
 import { RollBackStack } from '../stack-actions.tsx'
 
-const LOOKS: Readonly<Record<Deployment['state'], readonly [mark: Phase, tone: string]>> = {
+const STATE_STYLES: Readonly<Record<Deployment['state'], readonly [mark: Phase, tone: string]>> = {
   running: ['starting', 'change'],
   succeeded: ['running', ''],
   failed: ['failed', 'failure'],
@@ -33,7 +33,7 @@ export function Deployments({ stack, deployments, onChange }: DeploymentsProps):
         <ol class="deployments">
           {deployments.map((deployment, at) => (
             <li key={deployment.createdAt + deployment.number}>
-              <Mark phase={LOOKS[deployment.state][0]} />
+              <Mark phase={STATE_STYLES[deployment.state][0]} />
               <div>
                 <Outcome deployment={deployment} />
                 {at < deployments.length - 1 && <Changes stack={stack} revision={deployment.number} />}
@@ -54,7 +54,7 @@ function Outcome({ deployment }: { readonly deployment: Deployment }): VNode {
   return (
     <>
       <p>
-        <b>Revision {number}</b> <span class={`tag ${LOOKS[state][1]}`}>{state}</span> {message}
+        <b>Revision {number}</b> <span class={`tag ${STATE_STYLES[state][1]}`}>{state}</span> {message}
       </p>
       <p class="dim">
         <When time={createdAt} />

@@ -40,7 +40,7 @@ export function LogsView(): VNode {
   const [frozen, setFrozen] = useState<readonly LogLine[]>()
   const query = new URLSearchParams(location.hash.replace(/^[^?]*/, ''))
   const [sources, text, level] = [query.getAll('of'), query.get('text') ?? '', query.get('level') ?? 'all']
-  const show = (...choice: Parameters<typeof logsLink>): void => {
+  const setSelection = (...choice: Parameters<typeof logsLink>): void => {
     history.replaceState(null, '', logsLink(...choice))
     setLink(location.hash)
   }
@@ -57,7 +57,7 @@ export function LogsView(): VNode {
     const name = input.value.trim()
     if (!services.has(name) && !overview.slots.has(name))
       return showNotice(`there is no service or task "${name}"`, true)
-    show([...new Set([...sources, name])], text, level)
+    setSelection([...new Set([...sources, name])], text, level)
     input.value = ''
   }
   const save = (): void => {
@@ -89,7 +89,7 @@ export function LogsView(): VNode {
               type="button"
               aria-label={`Remove ${source}`}
               onClick={() =>
-                show(
+                setSelection(
                   sources.filter(other => other !== source),
                   text,
                   level,
@@ -117,13 +117,13 @@ export function LogsView(): VNode {
           aria-label="Filter"
           placeholder={'Filter: words, "a phrase", -not'}
           value={text}
-          onInput={event => show(sources, event.currentTarget.value, level)}
+          onInput={event => setSelection(sources, event.currentTarget.value, level)}
         />
         <Choice
           label="Level"
           options={Object.keys(LEVELS)}
           value={level}
-          onChange={chosen => show(sources, text, chosen)}
+          onChange={chosen => setSelection(sources, text, chosen)}
         />
       </div>
       <section class="panel">

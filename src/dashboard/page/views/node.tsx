@@ -5,7 +5,7 @@ import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
 import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../components.tsx'
-import { OwnTroubles } from '../trouble-list.tsx'
+import { SubjectTroubles } from '../trouble-list.tsx'
 import { NodeTags } from './node-map.tsx'
 
 const ROWS_MAX = 200
@@ -50,7 +50,7 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
         <Availability node={node} slots={slots} />
         <RemoveNode node={node} />
       </Heading>
-      <OwnTroubles id={node.id} />
+      <SubjectTroubles id={node.id} />
       <div class="columns">
         <div>
           {isDown && <LostTasks summary={summary} />}
@@ -141,8 +141,8 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
 /** The tasks that ran on a down node, and where they are now. Tasks of unhealthy services come first. */
 function LostTasks({ summary: { lostSlots } }: { readonly summary: NodeSummary }): VNode {
   const { state, overview } = useDashboard()
-  const isWell = ({ service }: Slot): number => Number(overview.services.get(service.id)?.health.reason === '')
-  const sorted = lostSlots.toSorted((one, other) => isWell(one) - isWell(other))
+  const healthRank = ({ service }: Slot): number => Number(overview.services.get(service.id)?.health.reason === '')
+  const sorted = lostSlots.toSorted((one, other) => healthRank(one) - healthRank(other))
   return (
     <Panel title={`${counted(lostSlots.length, 'task')} ran here`}>
       <Table isStacked label="Tasks that ran here" columns={['Task', 'Now', 'Service']}>

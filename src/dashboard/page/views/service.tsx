@@ -22,7 +22,7 @@ import {
   Table,
 } from '../components.tsx'
 import { Diff } from '../plan.tsx'
-import { OwnTroubles } from '../trouble-list.tsx'
+import { SubjectTroubles } from '../trouble-list.tsx'
 import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
 import { LogLines, logsLink, searchLink } from './logs.tsx'
 import { Rollout } from './rollout.tsx'
@@ -77,7 +77,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         <Restart service={service} />
         <Edit service={service}>Edit…</Edit>
       </Heading>
-      <OwnTroubles id={service.id} />
+      <SubjectTroubles id={service.id} />
       <div class="columns">
         <div>
           <LastLines summary={summary} />

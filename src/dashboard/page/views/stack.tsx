@@ -73,14 +73,14 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
 
 /** The troubles of the stack itself and of its services. */
 function StackTroubles({ stack: { name } }: { readonly stack: StackSummary }): VNode {
-  const own = useDashboard().troubleGroups.filter(
+  const groups = useDashboard().troubleGroups.filter(
     ({ summary, troubles }) =>
       summary?.service.stack === name ||
       troubles.some(({ Subject }) => Subject.Type === 'stack' && Subject.Name === name),
   )
   return (
     <TroubleLines
-      lines={own.map(group => (
+      lines={groups.map(group => (
         <TroubleDetails key={group.key} group={group} isOnOwnPage={group.summary ? undefined : true} />
       ))}
     />

@@ -19,7 +19,7 @@ const NODES_MAX = 50
 /** The page of a task: why it is pending, or how its attempts ended. It follows the slot through restarts. */
 export function TaskView({ name }: { readonly name: string }): VNode {
   const { overview, state, nowMs } = useDashboard()
-  const [terminalOf, setTerminalOf] = useState<string>()
+  const [terminalTaskId, setTerminalTaskId] = useState<string>()
   const mayOpenTerminal = useHasRole('admin')
   const slot = overview.slots.get(name)
   if (slot === undefined) return <Missing what={`task ${name}`} />
@@ -54,7 +54,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
     <>
       <Heading title={title} text={text}>
         {mayOpenTerminal && task.phase === 'running' && node?.state !== 'down' && (
-          <Button icon="terminal" onClick={() => setTerminalOf(task.id)}>
+          <Button icon="terminal" onClick={() => setTerminalTaskId(task.id)}>
             Terminal
           </Button>
         )}
@@ -62,8 +62,8 @@ export function TaskView({ name }: { readonly name: string }): VNode {
           {remedy ?? 'Edit…'}
         </Edit>
       </Heading>
-      {terminalOf !== undefined && (
-        <TerminalPanel key={terminalOf} taskId={terminalOf} onClose={() => setTerminalOf(undefined)} />
+      {terminalTaskId !== undefined && (
+        <TerminalPanel key={terminalTaskId} taskId={terminalTaskId} onClose={() => setTerminalTaskId(undefined)} />
       )}
       {task.phase === 'pending' ? <Placement slot={slot} /> : <Attempts slot={slot} />}
     </>

@@ -31,7 +31,7 @@ export function alerts(sendAlert: SendAlert | undefined): ManagerFeature<AlertLe
       const dispatcher = new DeliveryWorkers({ ...deps, sendAlert })
       return { dispatcher, services: [dispatcher, new AlertEvaluator(deps, () => dispatcher.refresh())] }
     },
-    attend: deps => new QuorumLossAlerter({ ...deps, sendAlert }),
+    runOnEveryManager: deps => new QuorumLossAlerter({ ...deps, sendAlert }),
     rpcs: (deps, work) => [
       unaryRpc(ALERTS_RPC.list, { ...MANAGER_READ, withoutLeader: 'stale' }, () =>
         buildAlertsOverview(deps, name => (deps.hasLeader() ? work().dispatcher.workerOf(name).sentAtMs : 0)),

@@ -5,7 +5,7 @@ import { printableLine } from '../../../base/text/printable.ts'
 import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
-import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
+import { INSPECT_FORMAT_HELP, renderObject } from '../../../cli/output/format.ts'
 import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 import { readSettingsFile } from '../../../cli/swarm/read-backup-settings.ts'
 import { BACKUPS_PATH, shortId, stackTitle, type BackupOverviewJson } from '../model.ts'
@@ -14,7 +14,7 @@ export const BACKUP_STATUS = command({
   usage: '[OPTIONS]',
   examples: ['shoal backup status', 'shoal backup status --format json'],
   words: [0, 0],
-  flags: { format: text(INSPECT_FORMAT) },
+  flags: { format: text(INSPECT_FORMAT_HELP) },
   run: async (context, { flags: { format } }) => {
     const overview = await context.api().get(BACKUPS_PATH)
     print(

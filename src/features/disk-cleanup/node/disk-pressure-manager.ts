@@ -91,7 +91,7 @@ export class DiskPressureManager {
    * node's state in the cluster.
    */
   async resume(): Promise<void> {
-    this.#updatePressure(await this.#measure(), { ...this.#deps.marks(), isCleaning: false })
+    this.#updatePressure(await this.#measure(), { ...this.#deps.marks(), isCleaningEnabled: false })
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -108,7 +108,7 @@ export class DiskPressureManager {
   async makeRoom(): Promise<boolean> {
     const { clock } = this.#deps
     const [signal, marks] = [this.#signal, this.#deps.marks()]
-    if (signal === undefined || !marks.isCleaning) return false
+    if (signal === undefined || !marks.isCleaningEnabled) return false
     const before = await this.#measure()
     return this.#cleanupLock.run(async () => {
       if (clock.monotonicMs() - this.#madeRoomMs >= BUILD_CACHE_PURGE_COOLDOWN_MS) {
@@ -157,7 +157,7 @@ export class DiskPressureManager {
     const isAt = (mark: number, wasAt: boolean): boolean =>
       wasAt
         ? use.percent >= mark - HYSTERESIS_PERCENT
-        : use.percent >= mark && (!marks.isCleaning || this.#schedule.hasTriedAt(mark))
+        : use.percent >= mark && (!marks.isCleaningEnabled || this.#schedule.hasTriedAt(mark))
     const isNearlyFull = isAt(marks.full, before?.isNearlyFull === true)
     if (!isNearlyFull && !isAt(marks.high, before !== undefined)) {
       this.#pressure = undefined
@@ -198,7 +198,7 @@ class CleanupSchedule {
   /** Returns the cleanup pass that is due, if any. Call with each usage sample. @param nowMs monotonic */
   due(percent: number, marks: DiskMarks, nowMs: number): CleanupPass | undefined {
     if (this.#floorPercent !== undefined) this.#lowerFloor(percent, marks)
-    if (!marks.isCleaning || percent < marks.high) return undefined
+    if (!marks.isCleaningEnabled || percent < marks.high) return undefined
     if (this.#floorPercent === undefined) return 'thorough'
     if (percent >= nextCleanupPercent(this.#floorPercent, marks))
       return nowMs - this.#lastThoroughMs >= THOROUGH_COOLDOWN_MS ? 'thorough' : undefined

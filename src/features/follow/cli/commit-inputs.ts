@@ -9,7 +9,7 @@ import type { StackRequest } from '../../../api/engine/stack-json.ts'
 import { STACK_IMAGE_LABEL } from '../../../api/swarm/stack.ts'
 import { readIgnoreFile } from '../../../cli/build/classic/ignore-file.ts'
 import { convertBuilds, type StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { contentKey } from '../../../cli/stack/project.ts'
+import { contentHash } from '../../../cli/stack/project.ts'
 import { convertStack } from '../../../compose/convert/convert-stack.ts'
 import type { Project } from '../../../compose/project/adapt-project.ts'
 import { isWithin } from '../../../compose/project/local-tree.ts'
@@ -46,7 +46,7 @@ export async function hashCommitInputs(
   const inputs = (await Promise.all(builds.map(async build => buildInputsOf(build, tree)))).flat()
   const contents: string[] = []
   for (const input of inputs) contents.push(await hashFiles(input))
-  const specs = [convertStack(scope).request, await Promise.all(folders.map(async each => contentKey(each, signal)))]
+  const specs = [convertStack(scope).request, await Promise.all(folders.map(async each => contentHash(each, signal)))]
   const settings = builds.map(build => [build, [...(build.flags.secretData ?? [])]])
   const digestOf = (more: unknown): string =>
     hmacSha256(Buffer.from(key), JSON.stringify([specs, more])).toString('hex')

@@ -5,7 +5,7 @@ import type { CliContext } from '../../../cli/cli-context.ts'
 import { awaitDeployment, DeploymentFailed } from '../../../cli/stack/await-deployment.ts'
 import { readRevisions } from '../../../cli/stack/read-revisions.ts'
 import { StartFailure } from '../../../cli/stack/start-failure.ts'
-import { Unconfirmed, type Risk } from '../../../cli/up/check-plan.ts'
+import { UnconfirmedRisksError, type Risk } from '../../../cli/up/check-plan.ts'
 import type { Outcome } from '../../../cli/up/roll-out.ts'
 import { ANY_COMPOSE_FILE, type DeployRequest } from '../model/deploy-request.ts'
 
@@ -42,7 +42,7 @@ export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
  * no files or logs. Outages are retried; errors caused by the commit itself are not.
  */
 export function explainFailure(error: unknown): Failure {
-  if (error instanceof Unconfirmed)
+  if (error instanceof UnconfirmedRisksError)
     return {
       outcome: 'unconfirmed',
       reason: [...new Set(error.risks.map(({ kind }) => RISK_EXPLANATIONS[kind]))].join(' '),

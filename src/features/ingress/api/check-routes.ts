@@ -61,7 +61,7 @@ export async function checkRoutes(
         try {
           for await (const probe of probeFromNode(node, asked, deps, deadline.signal)) probes.push(probe)
         } catch (error) {
-          if (!deadline.isOver) failures.set(node, error)
+          if (!deadline.hasExpired) failures.set(node, error)
         }
       }),
     ),
@@ -80,7 +80,7 @@ export async function checkRoutes(
         all: routes.length * nodes.length,
         planned,
         made: probes.length,
-        timedOut: deadline.isOver,
+        timedOut: deadline.hasExpired,
       }),
     ],
     Answers: probes.map(({ answer }) => answer),

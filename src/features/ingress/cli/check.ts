@@ -2,7 +2,7 @@ import { promises as dns } from 'node:dns'
 import { print, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
-import { INSPECT_FORMAT, renderObject } from '../../../cli/output/format.ts'
+import { INSPECT_FORMAT_HELP, renderObject } from '../../../cli/output/format.ts'
 import { renderTable } from '../../../cli/output/table.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import type {
@@ -22,7 +22,7 @@ export const INGRESS_CHECK = command({
   usage: '[OPTIONS] [HOST]',
   examples: ['shoal ingress check', 'shoal ingress check app.example.com'],
   words: [0, 1],
-  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  flags: { format: text(INSPECT_FORMAT_HELP, { short: 'f' }) },
   run: async (context, { words: [host], flags: { format } }) => {
     const ingress = await runCheck(context, host)
     const part = host === undefined ? ingress : filterByHost(ingress, host)

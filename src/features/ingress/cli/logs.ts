@@ -6,7 +6,7 @@ import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, texts, toggle, type Flag } from '../../../cli/command/flag.ts'
 import { momentQuery } from '../../../cli/command/moment.ts'
-import { Format, INSPECT_FORMAT } from '../../../cli/output/format.ts'
+import { Format, INSPECT_FORMAT_HELP } from '../../../cli/output/format.ts'
 import { writeOutput } from '../../../cli/output/write-output.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { isStatusPattern, LOG_TAIL_MAX, routesOfHost, type AccessLogEntry, type AccessLogMessage } from '../model.ts'
@@ -35,7 +35,7 @@ export const INGRESS_LOGS = command({
   words: [0, 1],
   flags: {
     follow: toggle('Follow the log output', { short: 'f' }),
-    format: text(INSPECT_FORMAT),
+    format: text(INSPECT_FORMAT_HELP),
     node: texts('Only requests that these nodes received'),
     since: text('Show requests since a time, such as 2026-01-31T15:04:05, or 42m for 42 minutes ago'),
     status: STATUS_FLAG,

@@ -5,7 +5,7 @@ import { acmeSettings, type AcmeSettings } from '../../../api/swarm/http/acme-se
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { isFromOtherDirectory } from '../../../api/swarm/http/certificate-status.ts'
 import { readDnsCredentials } from '../../../api/swarm/http/dns-providers.ts'
-import { savedText } from '../../../api/swarm/http/htpasswd.ts'
+import { decodeTextFile } from '../../../api/swarm/http/htpasswd.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import {
   CertificateRefusal,
@@ -137,7 +137,7 @@ export function acmeSettingsFingerprint(view: StoreView): string {
 
 /** The ACME external account binding. Undefined if its secret is missing, which is fine for a registered account. */
 function externalAccountBinding(view: StoreView, { eabKid, eabSecret }: AcmeSettings): AcmeAccount['binding'] {
-  const hmacKey = savedText(view.findByName('secret', eabSecret)?.spec?.data).trim()
+  const hmacKey = decodeTextFile(view.findByName('secret', eabSecret)?.spec?.data).trim()
   return eabKid === '' || hmacKey === '' ? undefined : { kid: eabKid, hmacKey }
 }
 

@@ -109,7 +109,7 @@ async function getThroughProxy(
     return {
       status: 0,
       error: reason.slice(0, REPORTED_TEXT_LENGTH_MAX),
-      isTimeout: deadline.isOver,
+      isTimeout: deadline.hasExpired,
       durationMs: took(),
       text: '',
       certificate,

@@ -89,7 +89,7 @@ function previewLoadSetup(options: LoadOptions): PreviewLoadSetup {
   const files = new TextFiles(options.folder, new Uint8Array())
   const given = options.files.find(file => OVERRIDE_FILE_NAMES.includes(basename(file)))
   const found = given ?? OVERRIDE_FILE_NAMES.map(name => join(folder, name)).find(path => files.exists(path))
-  const previewFile = files.shown(found ?? join(folder, OVERRIDE_FILE_NAMES[0] ?? ''))
+  const previewFile = files.displayPath(found ?? join(folder, OVERRIDE_FILE_NAMES[0] ?? ''))
   const dotEnv = resolve(folder, '.env')
   const own = [previewEnvFile(dotEnv)].filter(path => files.exists(path))
   const isLeftOut = options.envFiles === undefined && own.length === 0 && files.exists(dotEnv)

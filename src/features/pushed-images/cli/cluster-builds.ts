@@ -14,7 +14,7 @@ import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { type BuildFlags, BUILD_FLAGS } from '../../../cli/build/build-flags.ts'
 import { buildImage } from '../../../cli/build/build-image.ts'
-import { runBuild, type BuildOrder } from '../../../cli/build/build-with-solver.ts'
+import { runBuild, type SolverBuildRequest } from '../../../cli/build/build-with-solver.ts'
 import { connectBuilder, type Builder } from '../../../cli/build/connect-builder.ts'
 import { isFalse } from '../../../cli/build/request/attributes.ts'
 import { platformsOf } from '../../../cli/build/request/frontend-options.ts'
@@ -168,7 +168,7 @@ const DEFAULT_BUILD_FLAGS = Object.fromEntries(
 export function toBuildRequest(
   { context, flags, dockerfile }: StackBuild,
   changes: Partial<BuildFlags> = {},
-): BuildOrder {
+): SolverBuildRequest {
   return {
     path: context,
     flags: { ...DEFAULT_BUILD_FLAGS, ...flags, ...changes },

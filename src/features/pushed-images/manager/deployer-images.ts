@@ -1,4 +1,10 @@
-import { IMAGES_MAX, imagesOf, reachableSpecs, recordImage, tryParse } from '../../../../manager/store/image-catalog.ts'
+import {
+  IMAGES_MAX,
+  imagesOf,
+  reachableSpecs,
+  recordImage,
+  tryParseReference,
+} from '../../../../manager/store/image-catalog.ts'
 import { isOfOtherStack } from '../../../../manager/store/image-use.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
 import { familiarRepository } from '../../../api/engine/image-reference.ts'
@@ -42,7 +48,7 @@ function checkStackMayUseName(view: StoreTx, stack: string, repository: string):
     throw outOfScope(`a deployer cannot store ${name}: the images of ${stack} are named ${stackImagePrefix(stack)}…`)
   const usesOfOthers = reachableSpecs(view)
     .flatMap(({ annotations, task }) => (stackOf(annotations) === stack ? [] : imagesOfTask(task)))
-    .flatMap(text => tryParse(text) ?? [])
+    .flatMap(text => tryParseReference(text) ?? [])
     .filter(used => used.repository === repository)
   const versions = imagesOf(view).filter(image => image.repository === repository)
   // An admin may let other stacks run this stack's image by digest, but they must not follow its tags.

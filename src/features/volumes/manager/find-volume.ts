@@ -17,7 +17,7 @@ import { isOrphanedSecondary } from '../../../../manager/store/volume-group.ts'
 export function findOrRegisterVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookupDeps): Volume {
   const volume = lookUpVolume(tx, name, from, lookup)
   if (volume === undefined) {
-    const isForeign = lookup.inventories.isForeign(name)
+    const isForeign = lookup.inventories.hasCustomDriver(name)
     const why = isForeign ? ': it has a driver or options, so its data is not kept by a node' : ''
     throw new ShoalError(
       'not-found',

@@ -1,5 +1,5 @@
 import { useCommand } from '../../../../manager/scheduler/choose-data.ts'
-import { hostOf, whyClosed } from '../../../../manager/scheduler/found-data.ts'
+import { hostOf, whyVolumeBlocked } from '../../../../manager/scheduler/found-data.ts'
 import { VolumeHomes } from '../../../../manager/scheduler/volume-homes.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
@@ -13,7 +13,13 @@ import type {
 import { isTaskDesired } from '../../../api/swarm/task-state.ts'
 import { dataEpoch, originOf } from '../../../api/swarm/volume/data-epoch.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { isClosed, newestCopy, timeText, volumeState, withoutKeys } from '../../../api/swarm/volume/volume-state.ts'
+import {
+  isClosedToTasks,
+  newestCopy,
+  timeText,
+  volumeState,
+  withoutKeys,
+} from '../../../api/swarm/volume/volume-state.ts'
 import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import type { NodeInventories } from './node-inventories.ts'
 import { prospectiveTasksOf, unboundTaskOn } from '../../../../manager/store/volume-group.ts'
@@ -41,7 +47,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
   return {
     volumes,
     hostnames,
-    loose: nonStickyVolumes(view).filter(({ name }) => !inventories.isForeign(name)),
+    loose: nonStickyVolumes(view).filter(({ name }) => !inventories.hasCustomDriver(name)),
     unused: unusedVolumes(view, inventories),
     undecided: volumesAwaitingDataChoice(view, inventories),
   }
@@ -56,8 +62,8 @@ function awaitsDataOnNode(volume: Volume, inventories: NodeInventories): boolean
 }
 
 function describeVolumeProblem(view: StoreView, volume: Volume, nowMs: number, inventories: NodeInventories): string {
-  if (volume.move !== undefined || isClosed(volume)) return ''
-  const unavailable = whyClosed(view, inventories, volume) ?? conflictingDataWarning(view, volume, inventories)
+  if (volume.move !== undefined || isClosedToTasks(volume)) return ''
+  const unavailable = whyVolumeBlocked(view, inventories, volume) ?? conflictingDataWarning(view, volume, inventories)
   if (unavailable !== undefined) return unavailable
   const { copyFailure, backups } = volume
   if (backups?.failure !== undefined && backups.schedule !== '')

@@ -41,7 +41,7 @@ export class NodeInventories implements VolumeInventories {
     return this.#nodes.get(indexKey('empty', name))?.has(nodeId) === true
   }
 
-  isForeign(name: string): boolean {
+  hasCustomDriver(name: string): boolean {
     return this.#nodes.has(indexKey('foreign', name))
   }
 

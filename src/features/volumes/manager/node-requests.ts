@@ -12,7 +12,7 @@ import { isTaskDesired, isTaskLive } from '../../../api/swarm/task-state.ts'
 import { dataEpoch, firstEpochOf, incarnationOf } from '../../../api/swarm/volume/data-epoch.ts'
 import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { isClosed, requiredCheckpointMs } from '../../../api/swarm/volume/volume-state.ts'
+import { isClosedToTasks, requiredCheckpointMs } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { sameNameVolumeOn, volumesOfNode } from '../../../../manager/store/volume-group.ts'
 
@@ -38,7 +38,7 @@ export function acquireVolumes(
   applyWrites(tx, binding.writes)
   if (binding.task !== known) tx.update('task', binding.task)
   for (const volume of volumesOfTask(tx, binding.task)) {
-    if (volume.nodeId !== nodeId || isClosed(volume))
+    if (volume.nodeId !== nodeId || isClosedToTasks(volume))
       throw volumeNotReadyError(`volume ${volumeName(volume)} is being moved`)
     if (!volume.hasData && volume.missing !== undefined && volume.source === undefined)
       throw new ShoalError('failed-precondition', 'volume-elsewhere', `volume ${volumeName(volume)}: ${volume.missing}`)

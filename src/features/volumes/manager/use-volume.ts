@@ -61,7 +61,7 @@ function whyRefused(
   if (!isVolumeName(name)) return 'that is not a valid name for a volume'
   if (!areVolumesSupported(tx)) return 'upgrade all managers first: some do not know volumes'
   if (node.status?.state !== 'ready') return `node ${host} is ${node.status?.state ?? 'unknown'}`
-  if (inventories.isForeign(name)) return 'it has a driver or options, so its data is not kept by a node'
+  if (inventories.hasCustomDriver(name)) return 'it has a driver or options, so its data is not kept by a node'
   if ([name, from].some(each => tx.volumesNamed(each).some(({ move }) => move !== undefined)))
     return 'it is being moved or restored; `shoal volume move --cancel` ends that'
   if (isEmpty) return source === '' ? undefined : 'give either a source or --empty'

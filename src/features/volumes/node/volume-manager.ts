@@ -219,7 +219,9 @@ export class VolumeManager implements AsyncDisposable {
 
   async #reconcileLoop(signal: AbortSignal): Promise<void> {
     using _watch = this.#host.engine.volumeIndex.watch(() => this.#reconcileTrigger.ring())
-    using _kept = this.#host.engine.keptVolumes.ask(names => fetchVolumesToKeepOnPrune(this.#host, names))
+    using _kept = this.#host.engine.keptVolumes.registerFindNeeded(names =>
+      fetchVolumesToKeepOnPrune(this.#host, names),
+    )
     for (;;) {
       const isSettled = await this.#lock.run(() => this.#reconcile())
       this.#inventory = await takeInventory(this.#host, this.#marks)

@@ -15,7 +15,7 @@ import {
   FetchError,
   When,
 } from '../../../dashboard/page/components.tsx'
-import { OwnTroubles, TroubleLines, Prose } from '../../../dashboard/page/trouble-list.tsx'
+import { SubjectTroubles, TroubleLines, Prose } from '../../../dashboard/page/trouble-list.tsx'
 import { request } from '../../../dashboard/page/session.ts'
 import type { BackupJson } from '../model.ts'
 import { NextBackup, useVolumes, VolumeWarnings, VolumeTags } from './volumes.tsx'
@@ -62,7 +62,7 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
         {backup?.Secret && <Button onClick={backUp}>Back up now</Button>}
       </Heading>
       <FetchError what="The volume" error={error} />
-      <OwnTroubles id={volume.ID} />
+      <SubjectTroubles id={volume.ID} />
       {warnings.length > 0 && <TroubleLines lines={[<VolumeWarnings summary={summary} isOpen />]} />}
       <div class="columns">
         <div>

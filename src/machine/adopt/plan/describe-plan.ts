@@ -30,8 +30,8 @@ export function describeMove(move: Move, survey: Survey, disks: ReadonlyMap<stri
   const verdict = obstacles.length > 0 ? 'cannot move' : record === undefined ? 'moves' : PHASES[record.phase]
   if (record?.phase === 'adopted') return block(move, verdict, [])
   const secrets = secretsOf(services, survey).map(({ Spec }) => {
-    const isThere = survey.shoal?.secrets.some(each => each.Spec?.Name === Spec?.Name) === true
-    return `${Spec?.Name ?? ''}${isThere ? ' (in Shoal already)' : ''}`
+    const existsInShoal = survey.shoal?.secrets.some(each => each.Spec?.Name === Spec?.Name) === true
+    return `${Spec?.Name ?? ''}${existsInShoal ? ' (in Shoal already)' : ''}`
   })
   return block(move, verdict, [
     ['together', move.ties],

@@ -65,8 +65,9 @@ export function swarmNotes({ docker, hosts }: Survey): readonly string[] {
           `container ${containerName(container)} on ${hostname} reads dockerd's volumes: until it moves too, ` +
             'it sees only the old copies of those that have moved',
         )
-    const plain = engine.containers.filter(({ Labels }) => Labels?.[SERVICE_ID_LABEL] === undefined).length
-    if (plain > 0) notes.push(`${plain} container(s) on ${hostname} belong to no service and stay with dockerd`)
+    const standaloneCount = engine.containers.filter(({ Labels }) => Labels?.[SERVICE_ID_LABEL] === undefined).length
+    if (standaloneCount > 0)
+      notes.push(`${standaloneCount} container(s) on ${hostname} belong to no service and stay with dockerd`)
     if (Swarm?.Cluster?.Spec?.EncryptionConfig?.AutoLockManagers === true)
       notes.push('autolock is not taken over: run shoal swarm update --autolock afterwards')
   }

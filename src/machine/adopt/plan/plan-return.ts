@@ -14,7 +14,7 @@ export function planReturn(
 ): Move {
   const saved = move.record?.services ?? []
   const all = shoal?.services ?? []
-  const own = all.filter(({ Spec }) => saved.some(({ name }) => name === Spec?.Name))
+  const movedServices = all.filter(({ Spec }) => saved.some(({ name }) => name === Spec?.Name))
   const obstacles = saved
     .filter(({ id }) => !docker.services.some(({ ID }) => ID === id))
     .map(({ name }) => `service ${name} was removed from Docker: copy the volumes and deploy the stack by hand`)
@@ -25,7 +25,7 @@ export function planReturn(
   for (const service of all) {
     const { Name = '', Labels } = service.Spec ?? {}
     const volumes = mountsOf(service.Spec ?? {}).flatMap(({ Type, Source = '' }) => (Type === 'volume' ? Source : []))
-    if (own.includes(service)) {
+    if (movedServices.includes(service)) {
       if ((service.PreviousSpec ?? undefined) !== undefined)
         notes.push(`${Name} was updated in Shoal, but Docker runs it with the image and settings from before the move`)
       for (const volume of volumes.filter(name => name !== '' && !name.includes('{{') && !move.volumes.includes(name)))
@@ -37,12 +37,12 @@ export function planReturn(
   }
   for (const host of hosts) {
     if (host.shoal === undefined) obstacles.push(`Shoal does not answer on ${host.hostname}: start it`)
-    const ids = [...own.map(({ ID }) => ID), ...saved.map(({ id }) => id)]
+    const ids = [...movedServices.map(({ ID }) => ID), ...saved.map(({ id }) => id)]
     // In the other phases the services may be removed already, while their containers still stop.
     const isSettled = move.record?.phase === 'adopted'
     for (const container of [...(host.shoal?.containers ?? []), ...host.docker.containers]) {
       const service = container.Labels?.[SERVICE_ID_LABEL]
-      const name = own.find(({ ID }) => ID === service)?.Spec?.Name
+      const name = movedServices.find(({ ID }) => ID === service)?.Spec?.Name
       const anonymous = (container.Mounts ?? []).filter(({ Name = '' }) => ANONYMOUS.test(Name))
       for (const { Destination = '' } of name === undefined ? [] : anonymous)
         notes.push(`the anonymous volume of ${name ?? ''} at ${Destination} is deleted with its task`)

@@ -32,7 +32,7 @@ export interface PlannedService extends SavedService {
 export function planService(service: Service, survey: Survey): PlannedService {
   const { ID: id = '', UpdateStatus } = service
   const record = survey.records.find(({ services }) => services.some(each => each.id === id))
-  const saved = record?.services.find(each => each.id === id) ?? save(service, survey)
+  const saved = record?.services.find(each => each.id === id) ?? toSavedService(service, survey)
   const spec = withScale(withoutPins(unparked(service.Spec ?? {}, saved)), saved.replicas, saved.ports)
   const volumes = [...new Set(mountsOf(spec).flatMap(mount => volumeNames(mount, saved.name, survey)))]
   const paths = mountsOf(spec)
@@ -83,7 +83,7 @@ export function volumePlaceholders(spec: ServiceSpec): readonly string[] {
     .flatMap(({ Source = '' }) => Source.split(TEMPLATE).filter((_, at) => at % 2 === 1))
 }
 
-function save(service: Service, { docker }: Survey): SavedService {
+function toSavedService(service: Service, { docker }: Survey): SavedService {
   const wanted = service.Spec?.Mode?.Replicated?.Replicas
   const replicas = wanted !== undefined && hasEnded(service, docker.tasks) ? 0 : wanted
   return {
@@ -123,7 +123,7 @@ function nodesWithData(
   if (holders.length === 0 && paths.length === 0) return undefined
   const { services, tasks } = survey.docker
   // A service without a running task, such as a migration, belongs where another service now uses its volume.
-  const user =
+  const volumeUser =
     runningTasks(tasks, id).length > 0 || paths.length > 0
       ? undefined
       : services.find(
@@ -132,7 +132,7 @@ function nodesWithData(
             runningTasks(tasks, ID).length > 0 &&
             mountsOf(Spec).some(({ Type, Source = '' }) => Type === 'volume' && volumes.includes(Source)),
         )
-  const nodes = nodesOfService(survey.docker, user?.ID ?? id)
+  const nodes = nodesOfService(survey.docker, volumeUser?.ID ?? id)
   return nodes.length > 0 ? nodes : holders.map(({ hostname }) => hostname)
 }
 

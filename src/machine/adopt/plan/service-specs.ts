@@ -71,8 +71,8 @@ export function withPins(spec: ServiceSpec, pins: readonly string[]): ServiceSpe
 export function withoutPins(spec: ServiceSpec): ServiceSpec {
   const { [PINS_LABEL]: pins, ...Labels } = spec.Labels ?? {}
   if (pins === undefined) return spec
-  const own = constraintsOf(spec).filter(constraint => !pins.includes(JSON.stringify(constraint)))
-  return { ...replaceConstraints(spec, own), Labels }
+  const userConstraints = constraintsOf(spec).filter(constraint => !pins.includes(JSON.stringify(constraint)))
+  return { ...replaceConstraints(spec, userConstraints), Labels }
 }
 
 export interface Translation {

@@ -63,7 +63,7 @@ export async function copyImage(
     const source =
       sources.find(({ host }) => host === target) ??
       sources.find(({ host }) => architecture(host) === architecture(target))
-    if (source === undefined || isSame(await inspect(target.shoal, `${repository}:${tag}`), source.image)) return
+    if (source === undefined || isSameImage(await inspect(target.shoal, `${repository}:${tag}`), source.image)) return
     deps.report(`  copying the image ${repository}:${tag} to Shoal on ${target.hostname}`)
     const copy = async (): Promise<string> => load(source, target, deps)
     const id = await (source.host === target ? copy() : relay.run(copy))
@@ -77,10 +77,10 @@ async function inspect(api: ApiClient, name: string): Promise<ImageInspect | und
 }
 
 /** Also compares creation time and layers, because ids differ when dockerd uses the containerd image store. */
-function isSame(one: ImageInspect | undefined, other: ImageInspect): boolean {
+function isSameImage(one: ImageInspect | undefined, other: ImageInspect): boolean {
   if (one === undefined) return false
-  const facts = ({ Created, RootFS }: ImageInspect): string => [Date.parse(Created ?? ''), RootFS?.Layers].join()
-  return one.Id === other.Id || facts(one) === facts(other)
+  const fingerprint = ({ Created, RootFS }: ImageInspect): string => [Date.parse(Created ?? ''), RootFS?.Layers].join()
+  return one.Id === other.Id || fingerprint(one) === fingerprint(other)
 }
 
 /** @returns the reason of a failure; nothing on success */

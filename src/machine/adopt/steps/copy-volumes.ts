@@ -90,7 +90,7 @@ export async function removeShoalVolumes(hosts: readonly AdoptHost[], names: rea
   const left = await inParallel(hosts, async ({ hostname, shoal }) => {
     const busy: string[] = []
     for (const name of names) {
-      const [user] = await usersOf(shoal, name, { all: true })
+      const [user] = await containersUsing(shoal, name, { all: true })
       if (user === undefined) await ifFound(shoal.delete(pathOf(name)))
       else busy.push(`container ${containerName(user)} of Shoal on ${hostname} holds the volume ${name}: remove it`)
     }
@@ -128,7 +128,7 @@ async function forEachCopy(
     for (const name of names) {
       const volume = await ifFound(host[source].get(pathOf(name)))
       if (volume === undefined) continue
-      const [user] = [...(await usersOf(host.docker, name)), ...(await usersOf(host.shoal, name))]
+      const [user] = [...(await containersUsing(host.docker, name)), ...(await containersUsing(host.shoal, name))]
       if (user !== undefined)
         throw refusal(`container ${containerName(user)} on ${host.hostname} uses the volume ${name}: stop it`)
       const { Driver, Options: DriverOpts, Labels } = volume
@@ -148,7 +148,11 @@ function folderOf({ Name = '', Mountpoint = '' }: Volume): string {
   throw refusal(`the volume ${Name} has the unexpected folder "${Mountpoint}": move this stack by hand`)
 }
 
-async function usersOf(api: ApiClient, name: string, { all = false } = {}): Promise<readonly ContainerSummary[]> {
+async function containersUsing(
+  api: ApiClient,
+  name: string,
+  { all = false } = {},
+): Promise<readonly ContainerSummary[]> {
   return api.get('/containers/json', { all, filters: JSON.stringify({ volume: [name] }) })
 }
 

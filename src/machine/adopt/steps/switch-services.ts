@@ -89,9 +89,9 @@ export async function waitUntilRunning(api: ApiClient, record: MoveRecord, deps:
     const nowMs = deps.clock.monotonicMs()
     return record.services.flatMap(({ name, running, replicas = running }) => {
       const id = services.find(({ Spec }) => Spec?.Name === name)?.ID
-      const own = runningTasks(tasks, id)
-      for (const { ID } of own) if (!firstSeenMs.has(ID)) firstSeenMs.set(ID, nowMs)
-      const stable = own.filter(({ ID }) => nowMs - (firstSeenMs.get(ID) ?? nowMs) >= STABLE_MS).length
+      const serviceTasks = runningTasks(tasks, id)
+      for (const { ID } of serviceTasks) if (!firstSeenMs.has(ID)) firstSeenMs.set(ID, nowMs)
+      const stable = serviceTasks.filter(({ ID }) => nowMs - (firstSeenMs.get(ID) ?? nowMs) >= STABLE_MS).length
       const wanted = Math.min(running, replicas)
       if (stable >= wanted) return []
       const error = tasks.findLast(({ ServiceID, Status }) => ServiceID === id && (Status?.Err ?? '') !== '')?.Status

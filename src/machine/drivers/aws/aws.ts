@@ -41,7 +41,7 @@ class Aws implements Provider {
     const [name = ''] = request.names
     // The dry run omits the security group, which may not exist yet.
     if (!request.ignoresAvailability)
-      await this.#ec2.dryRun('RunInstances', await this.#runParameters(name, request.publicKey, offer, []))
+      await this.#ec2.dryRun('RunInstances', await this.#runInstancesParameters(name, request.publicKey, offer, []))
     return offer
   }
 
@@ -64,7 +64,7 @@ class Aws implements Provider {
   }
 
   async launch(name: string, publicKey: string, offer: Offer): Promise<void> {
-    const instance = await this.#runParameters(name, publicKey, offer, [await this.#securityGroup(name)])
+    const instance = await this.#runInstancesParameters(name, publicKey, offer, [await this.#securityGroup(name)])
     await this.#ec2.call('RunInstances', { ClientToken: requestIdOf(name, this.#call.clock), ...instance })
   }
 
@@ -74,11 +74,11 @@ class Aws implements Provider {
   }
 
   async remove(name: string): Promise<void> {
-    const own = { [`tag:${TAG}`]: name }
-    const InstanceId = (await this.#instances(own)).map(instance => textAt(instance, 'instanceId'))
+    const machineTag = { [`tag:${TAG}`]: name }
+    const InstanceId = (await this.#instances(machineTag)).map(instance => textAt(instance, 'instanceId'))
     if (InstanceId.length > 0) await this.#ec2.call('TerminateInstances', { InstanceId })
     await waitFor(`${name} to be terminated`, this.#call, async () => (await this.find(name)) === undefined)
-    for (const volume of await this.#volumes({ ...own, status: 'available' }))
+    for (const volume of await this.#volumes({ ...machineTag, status: 'available' }))
       await unlessMissing(this.#ec2.call('DeleteVolume', { VolumeId: textAt(volume, 'volumeId') }))
     const usedVpcs = (await this.#instances({ 'tag-key': TAG })).map(instance => textAt(instance, 'vpcId'))
     for (const group of await this.#groups({ 'tag-key': TAG }))
@@ -88,19 +88,21 @@ class Aws implements Provider {
 
   async listTagged(): Promise<readonly CloudResource[]> {
     const tagged = { 'tag-key': TAG }
-    const as = (kind: string, idField: string) => (element: XmlElement) => {
+    const toResource = (kind: string, idField: string) => (element: XmlElement) => {
       const tag = select(element, 'tagSet/item').find(item => textAt(item, 'key') === TAG)
       const machine = textAt(tag, 'value') ?? ''
       return { kind, id: textAt(element, idField) ?? '', machine, isShared: kind === 'firewall' }
     }
     return [
-      ...(await this.#instances(tagged)).map(as('server', 'instanceId')),
-      ...(await this.#volumes({ ...tagged, status: ['creating', 'available', 'in-use'] })).map(as('disk', 'volumeId')),
-      ...(await this.#groups(tagged)).map(as('firewall', 'groupId')),
+      ...(await this.#instances(tagged)).map(toResource('server', 'instanceId')),
+      ...(await this.#volumes({ ...tagged, status: ['creating', 'available', 'in-use'] })).map(
+        toResource('disk', 'volumeId'),
+      ),
+      ...(await this.#groups(tagged)).map(toResource('firewall', 'groupId')),
     ]
   }
 
-  async #runParameters(
+  async #runInstancesParameters(
     name: string,
     publicKey: string,
     { architecture }: Offer,

@@ -27,11 +27,11 @@ export function connectAws(call: Call<'region'>, service: AwsService): ProviderA
     secretAccessKey: readCredential(environment, ['AWS_SECRET_ACCESS_KEY'], 'the secret of the access key'),
   }
   const session = readVariable(environment, 'AWS_SESSION_TOKEN')
-  const standard = `https://${service.name}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`
+  const defaultEndpoint = `https://${service.name}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`
   return new ProviderApi({
     ...call,
     title: `AWS in ${region}`,
-    endpoint: readEndpoint(environment, [service.variable, 'AWS_ENDPOINT_URL'], standard),
+    endpoint: readEndpoint(environment, [service.variable, 'AWS_ENDPOINT_URL'], defaultEndpoint),
     variables: "this computer's clock, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
     secrets: [...Object.values(credentials), ...(session === undefined ? [] : [session])],
     authorize: async (url, body) => {

@@ -20,7 +20,7 @@ const TYPES = {
 }
 type Kind = keyof typeof TYPES
 /** The resources that belong to one machine, in deletion order: a resource in use cannot be deleted. */
-const OWN = ['server', 'disk', 'interface', 'address'] as const
+const PER_MACHINE = ['server', 'disk', 'interface', 'address'] as const
 const SHARED = ['network', 'firewall'] as const
 const STATES: Readonly<Record<string, CloudMachine['state']>> = {
   'PowerState/running': 'running',
@@ -73,7 +73,7 @@ class Azure implements Provider {
   }
 
   async isTaken(name: string): Promise<boolean> {
-    for (const kind of OWN) {
+    for (const kind of PER_MACHINE) {
       const existing = await this.#arm.get<Resource>(this.#id(kind, name))
       if (existing !== undefined && existing.tags?.[TAG] !== name) return true
     }
@@ -123,7 +123,7 @@ class Azure implements Provider {
   }
 
   async remove(name: string): Promise<void> {
-    for (const kind of OWN) await this.#deleteIfTagged(this.#id(kind, name))
+    for (const kind of PER_MACHINE) await this.#deleteIfTagged(this.#id(kind, name))
     // List interfaces through Microsoft.Network, because the resource group's own list lags behind.
     const interfaces = await unlessMissing(this.#arm.list(`${this.#group}/providers/${TYPES.interface}`))
     if (interfaces === undefined || interfaces.length > 0) return

@@ -53,12 +53,14 @@ export async function offerOf(
   await checkRegistration(arm, subscription)
   const image = await readImage(arm, `${subscription}/providers/Microsoft.Compute/locations/${region}`, urn)
   const demand = { machines: request.names.length, addressesHeld: request.addressesHeld, image }
-  const asked = new Map<string, Size[]>()
+  const sizesByRegion = new Map<string, Size[]>()
   const regionsWith = async ({ name }: Size): Promise<string[]> => {
-    for (const place of neighbours.slice(0, REGIONS_ASKED_MAX)) {
-      const there = asked.get(place) ?? (await sizesIn(arm, subscription, place, { ...demand, addressesHeld: 0 }))
-      asked.set(place, there)
-      if (there.some(one => one.name === name && one.obstacle === undefined)) return [place]
+    for (const otherRegion of neighbours.slice(0, REGIONS_ASKED_MAX)) {
+      const regionSizes =
+        sizesByRegion.get(otherRegion) ??
+        (await sizesIn(arm, subscription, otherRegion, { ...demand, addressesHeld: 0 }))
+      sizesByRegion.set(otherRegion, regionSizes)
+      if (regionSizes.some(one => one.name === name && one.obstacle === undefined)) return [otherRegion]
     }
     return []
   }
@@ -73,8 +75,8 @@ export async function offerOf(
 async function neighboursOf(arm: ResourceManager, subscription: string, region: string): Promise<string[]> {
   const listed = await arm.list<Location>(`${subscription}/locations`)
   const all = listed.filter(({ metadata }) => metadata?.regionType !== 'Logical')
-  const own = all.find(({ name }) => name === region)
-  if (own === undefined)
+  const current = all.find(({ name }) => name === region)
+  if (current === undefined)
     throw unknownChoice(
       'region',
       region,
@@ -82,8 +84,8 @@ async function neighboursOf(arm: ResourceManager, subscription: string, region: 
       all.map(({ name }) => name),
     )
   const isNear = ({ metadata }: Location): boolean =>
-    metadata?.regionCategory === 'Recommended' && metadata.geographyGroup === own.metadata?.geographyGroup
-  return all.flatMap(other => (other !== own && isNear(other) ? other.name : []))
+    metadata?.regionCategory === 'Recommended' && metadata.geographyGroup === current.metadata?.geographyGroup
+  return all.flatMap(other => (other !== current && isNear(other) ? other.name : []))
 }
 
 /**
@@ -120,8 +122,11 @@ function sizeOf(sku: Sku, usages: ReadonlyMap<string, Usage>, { machines, addres
   const family = quota(sku.family ?? '', cpus)
   const general = [quota('cores', cpus), quota('virtualMachines', 1), quota('PublicIPAddresses', 1, addressesHeld)]
   // The year 9999 means that no retirement is planned.
-  const end = capability('RetirementDateUtc')?.replace(/^(\d\d)\/(\d\d)\/(\d{4})$/, '$3-$1-$2')
-  const warning = end === undefined || end.startsWith('9999') ? undefined : `its series retires on ${end}`
+  const retirementDate = capability('RetirementDateUtc')?.replace(/^(\d\d)\/(\d\d)\/(\d{4})$/, '$3-$1-$2')
+  const warning =
+    retirementDate === undefined || retirementDate.startsWith('9999')
+      ? undefined
+      : `its series retires on ${retirementDate}`
   const obstacle = (): Obstacle | undefined => {
     // Zone restrictions do not matter, because the machines are created without an availability zone.
     const restriction = sku.restrictions?.find(({ type }) => type === 'Location')

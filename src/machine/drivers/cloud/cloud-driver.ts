@@ -60,11 +60,12 @@ export class CloudDriver<Name extends string> implements MachineDriver {
       const key = JSON.stringify([checkOrder(order), order.options])
       if ((await this.#lookUp(order, signal)) === undefined) requests.set(key, [order, ...(requests.get(key) ?? [])])
     }
-    for (const same of requests.values()) {
-      const offer = await this.#offer(same, signal)
+    for (const identicalOrders of requests.values()) {
+      const offer = await this.#offer(identicalOrders, signal)
       const { size, image, architecture, price, warnings } = offer
-      const description = `${size} with ${image} in ${optionsOf(this.#callOf(same[0].options, signal)).region}`
-      for (const order of same) {
+      const description =
+        `${size} with ${image} in ` + `${optionsOf(this.#callOf(identicalOrders[0].options, signal)).region}`
+      for (const order of identicalOrders) {
         this.#offers.set(order, offer)
         quotes.set(order, { description, price, warnings, system: { architecture, image } })
       }
@@ -85,7 +86,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
       const running = existing
         ? power(provider, call, existing, 'start')
         : waitForState(provider, call, order.name, 'running')
-      return provided(await running, call)
+      return toProvidedMachine(await running, call)
     } catch (error) {
       throw await this.#withLeftOver(error, order, signal)
     }
@@ -95,7 +96,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
     checkName(name)
     const call = this.#callOf(options, signal)
     const machine = await this.#cloud.connect(call).find(name)
-    return machine && provided(machine, call)
+    return machine && toProvidedMachine(machine, call)
   }
 
   async act({ name, options }: ProvidedMachine, action: MachineAction, signal: AbortSignal): Promise<void> {
@@ -117,11 +118,11 @@ export class CloudDriver<Name extends string> implements MachineDriver {
   async listTagged(options: DriverOptions, signal: AbortSignal): Promise<readonly TaggedResource[]> {
     const resources = await this.#cloud.connect(this.#callOf(options, signal)).listTagged()
     // A shared resource outlives the machine that it was created for, and is no leftover while another uses it.
-    const user = resources.find(({ kind }) => kind === 'server')?.machine
+    const remainingMachine = resources.find(({ kind }) => kind === 'server')?.machine
     return resources.map(({ kind, id, machine, isShared }) => ({
       kind,
       id,
-      machine: isShared === true ? (user ?? machine) : machine,
+      machine: isShared === true ? (remainingMachine ?? machine) : machine,
     }))
   }
 
@@ -195,7 +196,7 @@ function optionsOf({ settings }: Call<string>): DriverOptions {
   return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== '' && name !== 'availability'))
 }
 
-function provided({ size, ...machine }: CloudMachine, call: Call<string>): ProvidedMachine {
+function toProvidedMachine({ size, ...machine }: CloudMachine, call: Call<string>): ProvidedMachine {
   return { ...machine, options: { ...optionsOf(call), ...(size !== undefined && { size }) } }
 }
 

@@ -26,8 +26,8 @@ export function badCredentials(message: string): ShoalError {
  * Reads an endpoint from the environment. It is not a driver option, because options are read back from the cluster,
  * which must not be able to redirect credentials.
  */
-export function readEndpoint(environment: Environment, names: readonly string[], standard: string): string {
-  return checkEndpoint(readVariable(environment, ...names) ?? standard, names.join(' or '))
+export function readEndpoint(environment: Environment, names: readonly string[], defaultUrl: string): string {
+  return checkEndpoint(readVariable(environment, ...names) ?? defaultUrl, names.join(' or '))
 }
 
 /** Requires an HTTPS URL, or HTTP on loopback, and returns it without a final slash. */

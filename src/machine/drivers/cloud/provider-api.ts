@@ -69,14 +69,16 @@ export class ProviderApi {
       if (headers.authorization !== undefined) this.#secrets.add(headers.authorization.replace(/^Bearer /, ''))
       if (body !== undefined) headers['content-type'] ??= type
       const response = await this.#exchange(url, { method, headers, body })
-      const isLost = typeof response === 'string'
-      if (!isLost && response.status < 300) return response
-      const refusal: Refusal = isLost ? { message: response, reason: 'busy' } : this.#refusalOf(response)
-      const isUncertain = isLost || response.status >= 500
+      const hasNoResponse = typeof response === 'string'
+      if (!hasNoResponse && response.status < 300) return response
+      const refusal: Refusal = hasNoResponse ? { message: response, reason: 'busy' } : this.#refusalOf(response)
+      const isUncertain = hasNoResponse || response.status >= 500
       if (refusal.reason !== 'busy' || attempt === ATTEMPTS_MAX || (isUncertain && request.once === true))
         throw this.error(refusal)
-      const askedMs = isLost ? 0 : retryAfterMsOf(response.headers.get('retry-after'), this.#settings.clock.nowMs())
-      await this.#pause(attempt, refusal.waitMs ?? askedMs ?? 0)
+      const retryAfterMs = hasNoResponse
+        ? 0
+        : retryAfterMsOf(response.headers.get('retry-after'), this.#settings.clock.nowMs())
+      await this.#pause(attempt, refusal.waitMs ?? retryAfterMs ?? 0)
     }
   }
 
@@ -149,8 +151,8 @@ export class ProviderApi {
     }
   }
 
-  #pause(attempt: number, askedMs: number): Promise<void> {
-    const delayMs = Math.max(delayAfter(attempt, { baseMs: FIRST_DELAY_MS, maxMs: DELAY_MAX_MS }), askedMs || 0)
+  #pause(attempt: number, retryAfterMs: number): Promise<void> {
+    const delayMs = Math.max(delayAfter(attempt, { baseMs: FIRST_DELAY_MS, maxMs: DELAY_MAX_MS }), retryAfterMs || 0)
     return this.#settings.clock.sleep(Math.min(delayMs, DELAY_MAX_MS), this.#settings.signal)
   }
 

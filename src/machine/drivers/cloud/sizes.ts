@@ -92,8 +92,8 @@ export async function chooseSize(catalog: Catalog, request: Request): Promise<Om
       const [place] = choices.length > 0 ? [] : await catalog.regionsWith(other)
       if (place !== undefined) choices.push(`--size ${other.name} --region ${place}`)
     }
-    const isMove = catalog.hasRegionalNetworks === true && choices.at(-1)?.includes('--region') === true
-    return `${choices.join(', or ')}${isMove ? ' for the whole cluster' : ''}`
+    const movesWholeCluster = catalog.hasRegionalNetworks === true && choices.at(-1)?.includes('--region') === true
+    return `${choices.join(', or ')}${movesWholeCluster ? ' for the whole cluster' : ''}`
   }
   const { name, architecture, hourly, obstacle, warning } = size
   if (obstacle !== undefined && !request.ignoresAvailability)

@@ -28,7 +28,7 @@ const STATES: Readonly<Record<string, CloudMachine['state']>> = {
   TERMINATED: 'stopped',
 }
 /** Firewall rules have no labels: their description is this prefix and the machine's name. */
-const MARK = `${TAG}=`
+const DESCRIPTION_PREFIX = `${TAG}=`
 
 interface Resource {
   readonly id: string
@@ -148,15 +148,15 @@ class Google implements Provider {
     const { network } = this.#call.settings
     const name = `${TAG}-${network.slice(0, 40)}-${purpose}`
     if ((await this.#get(`${this.#global}/firewalls/${encodeURIComponent(name)}`)) !== undefined) return
-    const description = MARK + machine
+    const description = DESCRIPTION_PREFIX + machine
     const json = { name, description, network: `global/networks/${network}`, targetTags: [TAG], ...rule }
     await unlessExists(this.#change('POST', this.#global, 'firewalls', { json }))
   }
 
   async #firewalls(): Promise<CloudResource[]> {
     return (await list<Resource>(this.#api, `${this.#global}/firewalls`)).flatMap(({ name, description = '' }) =>
-      description.startsWith(MARK)
-        ? { kind: 'firewall', id: name, machine: description.slice(MARK.length), isShared: true }
+      description.startsWith(DESCRIPTION_PREFIX)
+        ? { kind: 'firewall', id: name, machine: description.slice(DESCRIPTION_PREFIX.length), isShared: true }
         : [],
     )
   }

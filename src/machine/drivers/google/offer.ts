@@ -33,8 +33,8 @@ type Settings = Call<'region' | 'size' | 'image' | 'disk' | 'network'>['settings
 export async function offerOf(api: ProviderApi, project: string, settings: Settings, request: Request): Promise<Offer> {
   const { region: zone, size } = settings
   const zones = (await list<Zone>(api, `${project}/zones`)).filter(({ status }) => status === 'UP')
-  const own = zones.find(({ name }) => name === zone)
-  if (own === undefined)
+  const selectedZone = zones.find(({ name }) => name === zone)
+  if (selectedZone === undefined)
     throw unknownChoice(
       'region',
       zone,
@@ -44,14 +44,14 @@ export async function offerOf(api: ProviderApi, project: string, settings: Setti
   const image = await readImage(api, settings)
   await checkNetwork(api, project, settings.network)
   const usagesOf = async (path: string) => (await unlessForbidden(api.json<{ quotas?: Usage[] }>('GET', path)))?.quotas
-  const regional = (await usagesOf(`${project}/regions/${own.region.replace(/.*\//, '')}`)) ?? []
+  const regional = (await usagesOf(`${project}/regions/${selectedZone.region.replace(/.*\//, '')}`)) ?? []
   const global = (await usagesOf(project))?.filter(({ metric }) => metric === 'CPUS_ALL_REGIONS') ?? []
   const asSize = (type: MachineType): Size => sizeOf(type, [...regional, ...global], request.names.length)
   const typeIn = (place: string) =>
     unlessMissing(api.json<MachineType>('GET', `${project}/zones/${place}/machineTypes/${encodeURIComponent(size)}`))
   const regionsWith = async (): Promise<string[]> => {
     const found: string[] = []
-    for (const { name } of zones.filter(other => other !== own && other.region === own.region)) {
+    for (const { name } of zones.filter(other => other !== selectedZone && other.region === selectedZone.region)) {
       const type = await typeIn(name)
       if (type !== undefined && asSize(type).obstacle === undefined) found.push(name)
     }

@@ -37,9 +37,9 @@ interface Image {
 /** The locations that share a private network with the region, the region first. */
 export async function networkZoneOf(api: ProviderApi, region: string): Promise<readonly [Location, ...Location[]]> {
   const all = await list<Location>(api, 'locations')
-  const own = all.find(({ name }) => name === region)
-  if (own === undefined) throw unknownChoice('region', region, `at ${TITLE}`, namesOf(all))
-  return [own, ...all.filter(other => other !== own && other.network_zone === own.network_zone)]
+  const selected = all.find(({ name }) => name === region)
+  if (selected === undefined) throw unknownChoice('region', region, `at ${TITLE}`, namesOf(all))
+  return [selected, ...all.filter(other => other !== selected && other.network_zone === selected.network_zone)]
 }
 
 /** Checks the region, size and image. Quotas are not checked, because Hetzner's API does not report them. */
@@ -72,11 +72,12 @@ export async function offerOf(
 function sizeOf(type: ServerType, region: string, builds: readonly Image[], currency: string, nowMs: number): Size {
   const price = type.prices.find(({ location }) => location === region)
   const place = type.locations.find(({ name }) => name === region)
-  const end = place?.deprecation?.unavailable_after
+  const unavailableAfter = place?.deprecation?.unavailable_after
   const diskNeeded = builds.find(({ architecture }) => architecture === type.architecture)?.disk_size ?? 0
   const obstacle = (): Obstacle | undefined => {
     if (place === undefined) return { text: 'it is not offered there' }
-    if (end !== undefined && Date.parse(end) <= nowMs) return { text: `it was retired on ${end.slice(0, 10)}` }
+    if (unavailableAfter !== undefined && Date.parse(unavailableAfter) <= nowMs)
+      return { text: `it was retired on ${unavailableAfter.slice(0, 10)}` }
     if (!place.available) return { text: 'it is sold out there' }
     return type.disk < diskNeeded ? { text: `the image needs a disk of ${diskNeeded} GB` } : undefined
   }
@@ -87,7 +88,7 @@ function sizeOf(type: ServerType, region: string, builds: readonly Image[], curr
     memoryMib: type.memory * 1024,
     hourly: price && { amount: Number(price.price_hourly.gross), currency },
     obstacle: obstacle(),
-    warning: end && `it cannot be ordered after ${end.slice(0, 10)}`,
+    warning: unavailableAfter && `it cannot be ordered after ${unavailableAfter.slice(0, 10)}`,
   }
 }
 

@@ -5,7 +5,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { runProgram } from '../../../system/run-program.ts'
 import type { DriverDeps } from '../driver.ts'
 
-const ERROR_SHOWN = 1000
+const STDERR_TAIL_LENGTH = 1000
 const PACKAGES = {
   'qemu-system-x86_64': 'qemu-system-x86',
   'qemu-img': 'qemu-utils',
@@ -38,7 +38,7 @@ export class Programs {
     const running = runProgram([program, ...words], { environment: this.#environment, signal })
     // An abort does not wait for the program to end.
     const { status, stdout, stderr } = await abortable(running, signal)
-    if (status !== 0) throw localFailure(`${program} failed: ${stderr.slice(-ERROR_SHOWN)}`)
+    if (status !== 0) throw localFailure(`${program} failed: ${stderr.slice(-STDERR_TAIL_LENGTH)}`)
     return stdout
   }
 }

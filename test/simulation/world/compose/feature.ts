@@ -83,7 +83,11 @@ export const COMPOSE: WorldFeature = {
       what: 'a job holds back only the services that wait for it directly',
       invariant: 'RunsOnce',
       edits: [
-        { file: 'manager/start-order/start-order.ts', from: 'missing(transitiveJobs(options.view, own))', to: '[]' },
+        {
+          file: 'manager/start-order/start-order.ts',
+          from: 'missing(transitiveJobs(options.view, directDependencies))',
+          to: '[]',
+        },
       ],
     },
     {
@@ -165,5 +169,5 @@ async function up(world: World, { version, migration, web, volumes }: Edition): 
   const start = await reconnecting(context, async () => readState(context, STACK))
   const options = { withRegistryAuth: false, publishesExposed: false, recreates: () => false }
   const request = await makeRequest(context, project, start.services, options)
-  await rollOut(context, project, request, start, { ...ROLL_OUT, prune: false, isAgreed: true, isDryRun: false })
+  await rollOut(context, project, request, start, { ...ROLL_OUT, prune: false, acceptsRisks: true, isDryRun: false })
 }

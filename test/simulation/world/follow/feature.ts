@@ -109,7 +109,7 @@ export const FOLLOW: WorldFeature<FollowObserver> = {
         const context = commandContext(world, world.control(), world.clock, new AbortController().signal)
         await up(world, context, file, {
           prune: flags.includes('prune'),
-          isAgreed: flags.includes('yes'),
+          acceptsRisks: flags.includes('yes'),
           isDryRun: false,
         })
       },

@@ -25,7 +25,7 @@ export const ROLL_OUT = {
   ...{ showsValues: false, unselected: [], variables: new Map() },
 }
 
-export interface UpOptions extends Pick<RollOutOptions, 'prune' | 'isAgreed' | 'isDryRun'> {
+export interface UpOptions extends Pick<RollOutOptions, 'prune' | 'acceptsRisks' | 'isDryRun'> {
   readonly commit?: StackCommit
   readonly wait?: boolean
   /** Runs before the build, and may end the deployment by an error. */

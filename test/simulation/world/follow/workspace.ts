@@ -93,7 +93,7 @@ async function deploy(parts: Parts, order: Omit<DeployRequest, 'tree'>, signal: 
       resolved.digests.push(digest)
       if (order.digests.includes(digest)) throw new Unchanged()
     }
-    const flags = { prune: source.prunes, isAgreed: source.isAgreed, isDryRun: source.isPlanOnly }
+    const flags = { prune: source.prunes, acceptsRisks: source.isAgreed, isDryRun: source.isPlanOnly }
     return successfulSyncResult(
       await up(world, context, folder.file, {
         ...flags,

@@ -21,7 +21,7 @@ const CONFIG = { Name: `${STACK}_settings`, Labels: { [STACK_LABEL]: STACK }, Da
 const NS_PER_S = 1e9
 /** Longer than the build, so that most interrupted commands have deployed. */
 const INTERRUPT_MS = 9_000
-const UP = { prune: true, isAgreed: true, isDryRun: false }
+const UP = { prune: true, acceptsRisks: true, isDryRun: false }
 
 const CLIENTS = {
   'shoal up': (world, file) => up(world, contextOf(world), file, UP),

@@ -19,7 +19,11 @@ export const STATUS: WorldFeature<StatusObserver> = {
       what: 'an update completes when its last task is created',
       invariant: 'StatusIsTrue',
       edits: [
-        { file: 'manager/orchestrator/update-progress.ts', from: 'open = split.filter(', to: 'open = [].filter(' },
+        {
+          file: 'manager/orchestrator/update-progress.ts',
+          from: 'unfinished = updateSlots.filter(',
+          to: 'unfinished = [].filter(',
+        },
       ],
     },
   ],

@@ -19,7 +19,7 @@ const COUNT_MAX = 30
 /** HAProxy tracks three counters for a request, and logins need one. */
 const LIMITERS_MAX = 2
 /** A node of 0.1.0 applies each of these steps at most once and in this order, whatever the label says. */
-const FIXED_ORDER: readonly (readonly HttpStep['kind'][])[] = [
+const LEGACY_ORDER: readonly (readonly HttpStep['kind'][])[] = [
   ['auth', 'forwardAuth', 'strip', 'add'],
   ['forwardAuth', 'requestHeaders'],
   ['allow'],
@@ -57,7 +57,7 @@ export class TraefikMiddlewares {
       first.label,
       effects.flatMap(effect => effect.steps),
     )
-    if (!hasFixedOrder(steps)) this.#report.newer(first.label)
+    if (!matchesLegacyOrder(steps)) this.#report.newer(first.label)
     const unknown = named.find(({ name }) => !this.#options.has(name))
     if (unknown === undefined) return { steps, redirects }
     const text = `no label of this service defines the middleware "${shown(unknown.name)}"; add its labels here`
@@ -123,20 +123,20 @@ function namesOf(label: Label | undefined): readonly MiddlewareRef[] {
 }
 
 function readMiddleware(options: TraefikOptions): Effect {
-  const [[kind, own] = ['', options], other] = options.groups()
+  const [[kind, kindOptions] = ['', options], other] = options.groups()
   if (other !== undefined)
     throw badLabelText(other[1].first, `a middleware is of one kind, and this one is a ${kind} already; name it apart`)
   const known = KINDS.get(kind)
   const refusal = REFUSED_KINDS.get(kind)
-  if (refusal !== undefined) throw badLabelText(own.first, `the ingress has no ${kind}; ${refusal}`)
-  if (known === undefined) throw unknownName(own.first, kind, [...KINDS.keys(), 'chain'])
-  const effect = known.read(own)
-  own.finish(known)
+  if (refusal !== undefined) throw badLabelText(kindOptions.first, `the ingress has no ${kind}; ${refusal}`)
+  if (known === undefined) throw unknownName(kindOptions.first, kind, [...KINDS.keys(), 'chain'])
+  const effect = known.read(kindOptions)
+  kindOptions.finish(known)
   return effect
 }
 
-function hasFixedOrder(steps: readonly HttpStep[]): boolean {
-  return FIXED_ORDER.every(order => {
+function matchesLegacyOrder(steps: readonly HttpStep[]): boolean {
+  return LEGACY_ORDER.every(order => {
     const kinds = steps.map(({ kind }) => kind).filter(kind => order.includes(kind))
     return kinds.every((kind, at) =>
       kinds.slice(0, at).every(before => order.indexOf(before) < order.indexOf(kind) || kind === 'requestHeaders'),

@@ -8,12 +8,12 @@ import { isRoutedByDefault } from '../read-http-routes.ts'
 /** Cluster label, Traefik's `exposedByDefault`: whether routers of services without `traefik.enable` are served. */
 export const EXPOSED_BY_DEFAULT = 'shoal.http.exposed-by-default'
 
-type Specified = Pick<Cluster, 'spec'> | undefined
+type ClusterWithSpec = Pick<Cluster, 'spec'> | undefined
 
 /**
  * True also if the ingress is on and the label is missing. Only 0.1.0 leaves that state, and it served such routers.
  */
-export function isExposedByDefault(cluster: Specified): boolean {
+export function isExposedByDefault(cluster: ClusterWithSpec): boolean {
   const labels = cluster?.spec?.annotations?.labels ?? {}
   return (labels[EXPOSED_BY_DEFAULT] || labels[HTTP_INGRESS]) === 'true'
 }
@@ -23,7 +23,7 @@ export function isExposedByDefault(cluster: Specified): boolean {
  * @param before undefined for a new cluster
  * @throws ShoalError `invalid-spec`
  */
-export function keepExposure(before: Specified, spec: ClusterSpec): ClusterSpec {
+export function keepExposure(before: ClusterWithSpec, spec: ClusterSpec): ClusterSpec {
   const { annotations = { name: '', labels: {} } } = spec
   const value = annotations.labels[EXPOSED_BY_DEFAULT] ?? ''
   if (!['', 'true', 'false'].includes(value)) throw badValue({ name: EXPOSED_BY_DEFAULT, value }, 'true or false')
@@ -34,14 +34,14 @@ export function keepExposure(before: Specified, spec: ClusterSpec): ClusterSpec 
 }
 
 /** Whether the cluster does not serve the routers in these labels, because `traefik.enable` is missing. */
-export function isHidden(labels: Labels, cluster: Specified): boolean {
+export function isHidden(labels: Labels, cluster: ClusterWithSpec): boolean {
   return !isExposedByDefault(cluster) && isRoutedByDefault(labels)
 }
 
 /** A warning about routers without `traefik.enable`, whether or not they are served; otherwise undefined. */
 export function exposureNote(
   labels: Labels,
-  cluster: Specified,
+  cluster: ClusterWithSpec,
 ): { readonly message: string; readonly remedy: string } | undefined {
   if (!isRoutedByDefault(labels)) return undefined
   const remedy = 'add traefik.enable=true to serve them, or traefik.enable=false to keep them private'

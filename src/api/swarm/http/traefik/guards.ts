@@ -72,11 +72,11 @@ function readBasicAuth(options: TraefikOptions): Effect {
   if (users === undefined && options.has('usersfile')) return { steps: [] }
   // 0.1.0 takes a comment for a user, and needs commas between lines.
   if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user))) options.report.newer(users)
-  const userHeader = options.added('headerfield', label => readHeaderName(label, label.value.trim()))
+  const userHeader = options.readNewer('headerfield', label => readHeaderName(label, label.value.trim()))
   const auth = {
     kind: 'auth',
     users: { users: readUsers(users ?? options.required('users')) },
-    realm: options.lenient('realm', readHeaderValue) || 'traefik',
+    realm: options.readLenient('realm', readHeaderValue) || 'traefik',
     ...(userHeader === undefined ? {} : { userHeader }),
   } as const
   return { steps: removesHeader ? [auth, { kind: 'requestHeaders', headers: { Authorization: '' } }] : [auth] }
@@ -89,10 +89,10 @@ function readForwardAuth(options: TraefikOptions): Effect {
   const trust = options.label('trustforwardheader')
   const trusts = trust === undefined ? undefined : options.report.attempt(trust, readFlag)
   const listed = (option: string): readonly string[] | undefined => {
-    const found = options.lenient(option, readHeaderNames)
+    const found = options.readLenient(option, readHeaderNames)
     return found?.length === 0 ? undefined : found
   }
-  for (const [option, usual] of HARMLESS) {
+  for (const [option, usual] of ACCEPTED_VALUES) {
     options.accept(option, usual)
     if (options.has(option)) options.report.newer(options.first)
   }
@@ -100,18 +100,18 @@ function readForwardAuth(options: TraefikOptions): Effect {
     address,
     isUnverified: /^(?:1|t|true)$/i.test(options.label('tls.insecureskipverify')?.value.trim() ?? ''),
     responseHeaders: headers === undefined ? [] : names.map(name => readHeaderName(headers, name)),
-    responsePattern: options.added('authresponseheadersregex', label =>
+    responsePattern: options.readNewer('authresponseheadersregex', label =>
       label.value.trim() === '' ? undefined : readPattern(label),
     ),
     requestHeaders: listed('authrequestheaders'),
     forwarded: trusts === undefined ? 'renewed' : trusts ? undefined : 'own',
     cookies: listed('addauthcookiestoresponse'),
-    keepsMethod: options.lenient('preserverequestmethod', readFlag),
+    keepsMethod: options.readLenient('preserverequestmethod', readFlag),
     // Not for an address that is a bare service name, since no client could follow a redirect to it.
     resolvesLocation:
-      options.lenient('preservelocationheader', readFlag) !== true && /[.:]/.test(new URL(address).hostname),
-    signInUrl: options.added('authsigninurl', readUrl),
-    answerBytesMax: options.lenient('maxresponsebodysize', label =>
+      options.readLenient('preservelocationheader', readFlag) !== true && /[.:]/.test(new URL(address).hostname),
+    signInUrl: options.readNewer('authsigninurl', readUrl),
+    answerBytesMax: options.readLenient('maxresponsebodysize', label =>
       label.value.trim() === '-1' ? undefined : readCount(label),
     ),
   }
@@ -120,14 +120,14 @@ function readForwardAuth(options: TraefikOptions): Effect {
 }
 
 /** Values with which otherwise refused options are accepted, because the ingress can honour them. */
-const HARMLESS = [
+const ACCEPTED_VALUES = [
   ['tls.insecureskipverify', /^(?:[01tf]|true|false)$/i],
   ['forwardbody', /^(?:0|f|false)$/i],
 ] as const
 
 function readAllowList(options: TraefikOptions): Effect {
   const addresses = readAddresses(options.required('sourcerange'))
-  const status = options.lenient('rejectstatuscode', label => within(label, 400, 599))
+  const status = options.readLenient('rejectstatuscode', label => readCountInRange(label, 400, 599))
   return { steps: [{ kind: 'allow', addresses, ...(status === undefined ? {} : { status }) }] }
 }
 
@@ -140,21 +140,23 @@ function readRateLimit(options: TraefikOptions): Effect {
 }
 
 function readInFlight(options: TraefikOptions): Effect {
-  const max = options.lenient('amount', label => within(label, 1, IN_FLIGHT_MAX))
+  const max = options.readLenient('amount', label => readCountInRange(label, 1, IN_FLIGHT_MAX))
   const per = readSource(options) ?? { header: 'host' }
   if (!options.has('amount')) options.report.unsupported(options.first, 'the middleware also needs the option amount')
   return { steps: max === undefined ? [] : [{ kind: 'inFlight', max, per }] }
 }
 
 function readSource(options: TraefikOptions): RequestSource | undefined {
-  const header = options.lenient('sourcecriterion.requestheadername', readPlainHeaderName)
-  const isByHost = options.lenient('sourcecriterion.requesthost', readFlag)
-  const ipv6Prefix = options.lenient('sourcecriterion.ipstrategy.ipv6subnet', label => within(label, 0, 128))
+  const header = options.readLenient('sourcecriterion.requestheadername', readPlainHeaderName)
+  const isByHost = options.readLenient('sourcecriterion.requesthost', readFlag)
+  const ipv6Prefix = options.readLenient('sourcecriterion.ipstrategy.ipv6subnet', label =>
+    readCountInRange(label, 0, 128),
+  )
   if (header !== undefined || isByHost === true) return { header: header ?? 'host' }
   return ipv6Prefix === undefined ? undefined : { ipv6Prefix }
 }
 
-function within(label: Label, min: number, max: number): number {
+function readCountInRange(label: Label, min: number, max: number): number {
   const count = readCount(label)
   if (count < min || count > max) throw badValue(label, `a number from ${min} to ${max}`)
   return count

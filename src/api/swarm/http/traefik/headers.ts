@@ -57,33 +57,36 @@ function readCors(options: TraefikOptions): Cors | undefined {
     'allowmethods',
     'allowheaders',
     'exposeheaders',
-  ].map(option => options.lenient(`accesscontrol${option}`, readWords))
-  const originPatterns = options.lenient('accesscontrolalloworiginlistregex', readPatterns) ?? []
-  const credentials = options.lenient('accesscontrolallowcredentials', readFlag) ?? false
-  const maxAgeS = options.lenient('accesscontrolmaxage', label => (label.value.trim() === '-1' ? -1 : readCount(label)))
-  const vary = options.lenient('addvaryheader', readFlag) ?? false
-  const isListing = [origins, methods, headers, exposed, originPatterns].some(list => list.length > 0)
-  if (!isListing && !credentials && !vary && maxAgeS === undefined) return undefined
+  ].map(option => options.readLenient(`accesscontrol${option}`, readWords))
+  const originPatterns = options.readLenient('accesscontrolalloworiginlistregex', readPatterns) ?? []
+  const credentials = options.readLenient('accesscontrolallowcredentials', readFlag) ?? false
+  const maxAgeS = options.readLenient('accesscontrolmaxage', label =>
+    label.value.trim() === '-1' ? -1 : readCount(label),
+  )
+  const vary = options.readLenient('addvaryheader', readFlag) ?? false
+  const hasAnyList = [origins, methods, headers, exposed, originPatterns].some(list => list.length > 0)
+  if (!hasAnyList && !credentials && !vary && maxAgeS === undefined) return undefined
   // Browsers take `*` literally in requests with credentials.
-  const isOpen = (list: readonly string[]): boolean => credentials && list.includes('*')
+  const hasLiteralWildcard = (list: readonly string[]): boolean => credentials && list.includes('*')
   const anyOrigin = origins.includes('*')
   return {
     origins: anyOrigin ? origins.slice(0, origins.indexOf('*')) : origins,
     originPatterns: anyOrigin ? [] : originPatterns,
     anyOrigin,
     credentials,
-    methods: isOpen(methods) ? 'asked' : methods,
-    headers: isOpen(headers) ? 'asked' : headers,
-    exposed: isOpen(exposed) ? [] : exposed,
+    methods: hasLiteralWildcard(methods) ? 'asked' : methods,
+    headers: hasLiteralWildcard(headers) ? 'asked' : headers,
+    exposed: hasLiteralWildcard(exposed) ? [] : exposed,
     ...(maxAgeS === undefined ? {} : { maxAgeS }),
     vary,
   }
 }
 
 function readAllowedHosts(options: TraefikOptions): readonly HttpStep[] {
-  const hosts = options.lenient('allowedhosts', readWords) ?? []
+  const hosts = options.readLenient('allowedhosts', readWords) ?? []
   const headers =
-    options.lenient('hostsproxyheaders', label => readWords(label).map(name => readPlainHeaderName(label, name))) ?? []
+    options.readLenient('hostsproxyheaders', label => readWords(label).map(name => readPlainHeaderName(label, name))) ??
+    []
   return hosts.length === 0 ? [] : [{ kind: 'allowedHosts', hosts, headers }]
 }
 

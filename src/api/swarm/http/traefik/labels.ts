@@ -42,7 +42,7 @@ export function readTraefikLabels(
   report: LabelReport,
   ordersCertificates = true,
 ): readonly HttpRoute[] {
-  checkOthers(labels, report)
+  checkNonHttpLabels(labels, report)
   const config = readTraefikConfig(labels, report)
   const middlewares = new TraefikMiddlewares(config.middlewares, report)
   const services = new TraefikServices(config.services, port)
@@ -71,7 +71,7 @@ export function readTraefikLabels(
  * Checks the labels outside `traefik.http`. Unknown ones are allowed: Traefik ignores them, and they often serve its
  * constraints.
  */
-function checkOthers(labels: Labels, report: LabelReport): void {
+function checkNonHttpLabels(labels: Labels, report: LabelReport): void {
   for (const [rest, label] of labelsUnder(labels, 'traefik.')) {
     const [section = ''] = rest.split('.', 1)
     if (rest === 'enable' && !/^(?:[01tf]|true|false)$/i.test(label.value.trim()))

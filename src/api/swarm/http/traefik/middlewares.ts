@@ -39,7 +39,7 @@ const NETWORK_ERRORS = /^(?:IsNetworkError\(\)(?: *&& *Attempts\(\) *<=? *\d+)?)
 /** Middlewares that are known, and their options. */
 export const KINDS: ReadonlyMap<string, MiddlewareKind> = new Map<string, MiddlewareKind>([
   ...GUARDS,
-  ['addprefix', { read: options => only({ kind: 'add', prefix: pathOf(options.required('prefix')) }) }],
+  ['addprefix', { read: options => singleStep({ kind: 'add', prefix: pathOf(options.required('prefix')) }) }],
   [
     'buffering',
     {
@@ -105,7 +105,7 @@ export const REFUSED_KINDS: ReadonlyMap<string, string> = new Map([
   ['plugin', 'the ingress has no plugins; leave the middleware out'],
 ])
 
-function only(step: HttpStep): Effect {
+function singleStep(step: HttpStep): Effect {
   return { steps: [step] }
 }
 
@@ -113,7 +113,7 @@ function only(step: HttpStep): Effect {
 function newerKind(read: (options: TraefikOptions) => HttpStep): MiddlewareKind['read'] {
   return options => {
     options.report.newer(options.first)
-    return only(read(options))
+    return singleStep(read(options))
   }
 }
 
@@ -137,17 +137,17 @@ function readBuffering(options: TraefikOptions): Effect {
   options.accept('retryexpression', NETWORK_ERRORS)
   const label = options.label('maxrequestbodybytes')
   const bytes = label === undefined ? 0 : readCount(label)
-  return bytes === 0 ? NOTHING : only({ kind: 'bodyMax', bytes })
+  return bytes === 0 ? NOTHING : singleStep({ kind: 'bodyMax', bytes })
 }
 
 function readCompress(options: TraefikOptions): Effect {
   options.report.newer(options.first)
-  const isOn = options.lenient('', readFlag) ?? true
+  const isOn = options.readLenient('', readFlag) ?? true
   options.accept('encodings', /(?:^|,) *gzip *(?:,|$)/)
-  const included = options.lenient('includedcontenttypes', readMediaTypes) ?? []
-  const excluded = options.lenient('excludedcontenttypes', readMediaTypes) ?? []
+  const included = options.readLenient('includedcontenttypes', readMediaTypes) ?? []
+  const excluded = options.readLenient('excludedcontenttypes', readMediaTypes) ?? []
   const types = (included.length > 0 ? included : COMPRESSED_TYPES).filter(type => !excluded.includes(type))
-  return isOn && types.length > 0 ? only({ kind: 'compress', types }) : NOTHING
+  return isOn && types.length > 0 ? singleStep({ kind: 'compress', types }) : NOTHING
 }
 
 function readSchemeRedirect(options: TraefikOptions): Effect {
@@ -155,7 +155,7 @@ function readSchemeRedirect(options: TraefikOptions): Effect {
   const port = options.label('port')
   if (scheme.value.trim().toLowerCase() !== 'https') throw badValue(scheme, 'https')
   if (port !== undefined && !['', '443'].includes(port.value.trim())) throw badValue(port, '443, the port for HTTPS')
-  return only({ kind: 'redirectScheme', permanent: options.flag('permanent') })
+  return singleStep({ kind: 'redirectScheme', permanent: options.flag('permanent') })
 }
 
 function readRegexRedirect(options: TraefikOptions): Effect {
@@ -177,5 +177,5 @@ function readStrippedPrefixes(options: TraefikOptions): Effect {
   const prefixes = options.list('prefixes').map(prefix => readPath(label, prefix))
   if (prefixes.length === 0) throw badValue(label, 'a path such as /api')
   if (prefixes.length > ROUTES_MAX) options.report.unsupported(label, `it has more than ${ROUTES_MAX} prefixes`)
-  return only({ kind: 'strip', prefixes })
+  return singleStep({ kind: 'strip', prefixes })
 }

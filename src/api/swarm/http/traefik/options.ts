@@ -74,7 +74,7 @@ export class TraefikOptions {
   }
 
   /** Reads an option that 0.1.0 refused, and reports that it needs newer nodes. */
-  added<T>(option: string, reader: (label: Label) => T): T | undefined {
+  readNewer<T>(option: string, reader: (label: Label) => T): T | undefined {
     const label = this.label(option)
     if (label === undefined) return undefined
     this.report.newer(label)
@@ -82,14 +82,14 @@ export class TraefikOptions {
   }
 
   /** Reads an option that 0.1.0 ignored: an invalid value is unsupported, and counts as absent. */
-  lenient<T>(option: string, reader: (label: Label) => T): T | undefined {
+  readLenient<T>(option: string, reader: (label: Label) => T): T | undefined {
     this.#lenient.add(option)
-    return this.added(option, label => this.report.attempt(label, reader))
+    return this.readNewer(option, label => this.report.attempt(label, reader))
   }
 
   /** Marks an option as read if its value asks for what the ingress does anyway. */
-  accept(option: string, usual: RegExp): void {
-    if (usual.test(this.#labels.get(option)?.value.trim() ?? '')) this.#read.add(option)
+  accept(option: string, acceptedValues: RegExp): void {
+    if (acceptedValues.test(this.#labels.get(option)?.value.trim() ?? '')) this.#read.add(option)
   }
 
   /** Go's format, or plain seconds. */
@@ -124,13 +124,13 @@ export class TraefikOptions {
       if (this.#read.has(option)) continue
       const matches = (known: string): boolean =>
         known === '*' || option === known || option.startsWith(`${known}.`) || option.startsWith(`${known}[`)
-      const [refusal, note, lack] = [refused, noted, unsupported].map(
+      const [refusal, note, unsupportedAdvice] = [refused, noted, unsupported].map(
         texts => Object.entries(texts).find(([known]) => matches(known))?.[1],
       )
       const parent = [...this.#lenient].find(matches)
       if (refusal !== undefined) throw badLabelText(label, refusal)
       if (note !== undefined) this.report.note(label, note)
-      else if (lack !== undefined) this.report.unsupported(label, lack)
+      else if (unsupportedAdvice !== undefined) this.report.unsupported(label, unsupportedAdvice)
       else if (parent !== undefined) this.report.unsupported(label, `write the whole value into the option ${parent}`)
       else throw unknownName(label, option, [...this.#read, ...[noted, unsupported, refused].flatMap(Object.keys)])
     }

@@ -34,7 +34,7 @@ export function byPriority(fronts: readonly Front[], report: LabelReport): reado
     const ofHost = byHost.get(inner.host) ?? []
     const outers = ofHost.filter(other => shadows(other, inner))
     // 0.1.0 refused these, whichever port the routers are for.
-    if (outers.some(({ target }) => isGuardedOtherwise(target.middlewares, inner.target.middlewares)))
+    if (outers.some(({ target }) => hasDifferentGuards(target.middlewares, inner.target.middlewares)))
       report.newer(inner.label)
     const outer = outers.find(({ serves }) => (serves === 'secure') === (inner.serves === 'secure'))
     if (outer === undefined || isDeepStrictEqual(outer.target, inner.target)) return inner
@@ -45,7 +45,7 @@ export function byPriority(fronts: readonly Front[], report: LabelReport): reado
   })
 }
 
-function isGuardedOtherwise(outer: HttpMiddlewares, inner: HttpMiddlewares): boolean {
+function hasDifferentGuards(outer: HttpMiddlewares, inner: HttpMiddlewares): boolean {
   return lacksGuardOf({}, outer) && (lacksGuardOf(inner, outer) || lacksGuardOf(outer, inner))
 }
 
@@ -65,13 +65,18 @@ function shadows(outer: Front, inner: Front): boolean {
  */
 function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
   const place = `${inner.host}${inner.path}`
-  const [own, others] = [inner.target.middlewares, outer.target.middlewares]
+  const [innerMiddlewares, outerMiddlewares] = [inner.target.middlewares, outer.target.middlewares]
   const priorityLabel = outer.priority.label ?? inner.priority.label
-  if (priorityLabel !== undefined && keepsRoute && outer.missing === undefined && !lacksGuardOf(others, own)) {
+  if (
+    priorityLabel !== undefined &&
+    keepsRoute &&
+    outer.missing === undefined &&
+    !lacksGuardOf(outerMiddlewares, innerMiddlewares)
+  ) {
     report.newer(priorityLabel)
     return { ...inner, serves: outer.serves, target: outer.target }
   }
-  if (lacksGuardOf(own, others) && outer.serves !== 'redirect')
+  if (lacksGuardOf(innerMiddlewares, outerMiddlewares) && outer.serves !== 'redirect')
     throw badLabelText(
       inner.label,
       `in Traefik ${place} has the protection of ${shown(outer.label.name)}, whose priority is higher; give this ` +

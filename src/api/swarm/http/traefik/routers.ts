@@ -146,7 +146,7 @@ function classifyRedirects(
   let secures = false
   for (const redirect of redirects) {
     const outcomes = [...hosts].map(host =>
-      (['http', 'https'] as const).map(scheme => steadyOutcome(redirect, scheme, host.replace('*', 'a'))),
+      (['http', 'https'] as const).map(scheme => outcomeForAllSamples(redirect, scheme, host.replace('*', 'a'))),
     )
     const found = outcomes.flat().filter(each => each !== undefined)
     if (found.length === 0 || found.includes('elsewhere')) report.newer(redirect.label)
@@ -157,7 +157,7 @@ function classifyRedirects(
 
 type Outcome = 'www' | 'https' | 'elsewhere' | undefined
 
-function steadyOutcome(redirect: RegexRedirect, scheme: 'http' | 'https', host: string): Outcome {
+function outcomeForAllSamples(redirect: RegexRedirect, scheme: 'http' | 'https', host: string): Outcome {
   const [first, ...others] = SAMPLE_PATHS.map(path => redirectOutcome(redirect, scheme, host, path))
   return others.every(each => each === first) ? first : 'elsewhere'
 }

@@ -60,7 +60,7 @@ class RuleReader {
     const found = new Map<string, RuleMatch>()
     do {
       for (const match of this.#parseAnd()) found.set(JSON.stringify(match), match)
-      this.#limit(found.size)
+      this.#checkRouteCount(found.size)
     } while (this.#takeOperator('||'))
     return [...found.values()]
   }
@@ -69,7 +69,7 @@ class RuleReader {
     let found = this.#parseTerm()
     while (this.#takeOperator('&&')) {
       const others = this.#parseTerm()
-      this.#limit(found.length * others.length)
+      this.#checkRouteCount(found.length * others.length)
       found = found.flatMap(one => others.flatMap(other => intersection(one, other) ?? []))
     }
     return found
@@ -117,7 +117,7 @@ class RuleReader {
           `${shown(name)}(…) has no value in backquotes; a shell removes them unless the label is in single quotes`,
         )
       values.push(value)
-      this.#limit(values.length)
+      this.#checkRouteCount(values.length)
       if (end === ')') return values
     }
   }
@@ -136,7 +136,7 @@ class RuleReader {
     return found
   }
 
-  #limit(count: number): void {
+  #checkRouteCount(count: number): void {
     if (count > ROUTES_MAX) throw badLabelText(this.#label, `it stands for more than ${ROUTES_MAX} routes`)
   }
 
@@ -157,7 +157,7 @@ function intersection(one: RuleMatch, other: RuleMatch): RuleMatch | undefined {
 }
 
 function narrowerPath(one: RuleMatch, other: RuleMatch): Pick<RuleMatch, 'path' | 'exact'> | undefined {
-  const within = (inner: RuleMatch, outer: RuleMatch): boolean =>
+  const isPathCoveredBy = (inner: RuleMatch, outer: RuleMatch): boolean =>
     outer.exact === true
       ? inner.exact === true && inner.path === outer.path
       : inner.path?.startsWith(outer.path ?? '') === true
@@ -165,7 +165,7 @@ function narrowerPath(one: RuleMatch, other: RuleMatch): Pick<RuleMatch, 'path' 
     ...(path === undefined ? {} : { path }),
     ...(exact === true ? { exact } : {}),
   })
-  if (other.path === undefined || within(one, other)) return pathOf(one)
-  if (one.path === undefined || within(other, one)) return pathOf(other)
+  if (other.path === undefined || isPathCoveredBy(one, other)) return pathOf(one)
+  if (one.path === undefined || isPathCoveredBy(other, one)) return pathOf(other)
   return undefined
 }

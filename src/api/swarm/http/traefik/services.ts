@@ -62,9 +62,9 @@ export class TraefikServices {
       throw badLabelText(rule, 'there are several services; name one with the option "service" of this router')
     const options = name === undefined ? first : this.#options.get(name)
     if (label !== undefined && options === undefined && (name?.includes('@') === true || only !== undefined))
-      throw badLabelText(label, `"${shown(label.value)}" is not supported; ${insteadOf(name)}`)
+      throw badLabelText(label, `"${shown(label.value)}" is not supported; ${adviceFor(name)}`)
     return options === undefined
-      ? { port: this.#portOr(name, rule), protocol: 'http' }
+      ? { port: this.#requireDefaultPort(name, rule), protocol: 'http' }
       : this.#read(options, name ?? only)
   }
 
@@ -92,17 +92,17 @@ export class TraefikServices {
       hidesHost,
     }
     options.finish(UNREAD)
-    return { ...service, port: port === undefined ? this.#portOr(name, options.first) : readPort(port) }
+    return { ...service, port: port === undefined ? this.#requireDefaultPort(name, options.first) : readPort(port) }
   }
 
-  #portOr(name: string | undefined, label: Label): number {
+  #requireDefaultPort(name: string | undefined, label: Label): number {
     if (this.#port !== undefined) return this.#port
     const missing = `traefik.http.services.${shown(name ?? 'NAME')}.loadbalancer.server.port`
     throw badLabelText(label, `the port of the tasks is missing; add the label ${missing}=8080`)
   }
 }
 
-function insteadOf(name: string | undefined): string {
+function adviceFor(name: string | undefined): string {
   if (name === 'noop@internal') return 'to refuse requests, add a middleware ipallowlist with sourcerange=127.0.0.1/32'
   if (name?.endsWith('@internal') === true) return 'it is a part of Traefik: remove the labels of this router'
   return 'name a service that has the label loadbalancer.server.port here'
@@ -115,7 +115,7 @@ function stickyOptions(options: TraefikOptions): StickyOptions | undefined {
   const secure = options.flag('loadbalancer.sticky.cookie.secure')
   const httpOnly = options.flag('loadbalancer.sticky.cookie.httponly')
   const attributes = ATTRIBUTES.flatMap(
-    ([option, reader]) => options.lenient(`loadbalancer.sticky.cookie.${option}`, reader) ?? [],
+    ([option, reader]) => options.readLenient(`loadbalancer.sticky.cookie.${option}`, reader) ?? [],
   )
   if (!isOn) return undefined
   return {

@@ -76,7 +76,7 @@ async function sendMail(
     secured: encryption === 'tls',
     requireTLS: encryption === 'starttls',
     ignoreTLS: encryption === 'none',
-    tls: { secureContext: await network.trust() },
+    tls: { secureContext: await network.secureContext() },
   }
   const { title, body } = composeText(message)
   try {

@@ -8,7 +8,7 @@ import {
   dashboardRoutes,
   takenByDashboard,
 } from '../../../../api/swarm/http/dashboard-route.ts'
-import { savedText } from '../../../../api/swarm/http/htpasswd.ts'
+import { decodeTextFile } from '../../../../api/swarm/http/htpasswd.ts'
 import type { HttpRoute, HttpRoutes } from '../../../../api/swarm/http/http-route.ts'
 import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../../../api/swarm/http/settle-routes.ts'
@@ -73,7 +73,7 @@ export class IngressCache {
   /** The secret's certificate and key in PEM; undefined if the secret has no usable pair. */
   certificateIn(secret: Secret | undefined): string | undefined {
     if (secret === undefined) return undefined
-    if (!this.#pems.has(secret)) this.#pems.set(secret, extractChainAndKeyPem(savedText(secret.spec?.data)))
+    if (!this.#pems.has(secret)) this.#pems.set(secret, extractChainAndKeyPem(decodeTextFile(secret.spec?.data)))
     return this.#pems.get(secret)
   }
 }
@@ -129,7 +129,7 @@ export function desiredProxyState(
       ),
     ),
     cookieKey: table.networkId,
-    secrets: new Map([...byName].map(([name, secret]) => [name, savedText(secret.spec?.data)])),
+    secrets: new Map([...byName].map(([name, secret]) => [name, decodeTextFile(secret.spec?.data)])),
     services: table.services.map(service => ({ ...service, addresses: taskAddressesOf(service) })),
     faults: [...new Set(faults)],
   }

@@ -45,7 +45,7 @@ export function chooseRestoreTarget(
   if (volume === undefined) {
     if (request.from !== '')
       throw restoreRefusedError(name, `node ${request.from} has no such volume; --node creates one`)
-    if (context.inventories.isForeign(name))
+    if (context.inventories.hasCustomDriver(name))
       throw restoreRefusedError(name, 'it has a driver or options; choose another name')
     return { volume, node: requested ?? findObject(view, 'node', callerId) }
   }
