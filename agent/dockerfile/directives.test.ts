@@ -41,3 +41,10 @@ test('SOURCE_DATE_EPOCH takes seconds only', () => {
   assert.equal(sourceDateMs(''), undefined)
   for (const wrong of ['context', '-1', '1.5']) assert.throws(() => sourceDateMs(wrong), { code: 'bad-parameter' })
 })
+
+test('a git address may have a stray percent sign, and its errors hide its password', () => {
+  assert.equal(parseGitAddress('https://example.com/a.git#100%')?.ref, '100%')
+  assert.throws(() => parseGitAddress('https://ann:secret@example.com/a.git?typo=1'), {
+    message: /^git repository https:..xxxxx@example/,
+  })
+})

@@ -1,3 +1,4 @@
+import { percentDecode, withoutPassword } from '../../src/base/text/parse-values.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { pathNames } from './path-names.ts'
 
@@ -34,7 +35,7 @@ export function parseGitAddress(text: string): GitAddress | undefined {
     return undefined
   }
   if (/^https?:$/.test(url.protocol) && !url.pathname.endsWith('.git')) return undefined
-  const [query, fragment] = [url.search.slice(1), decodeURIComponent(url.hash.slice(1))]
+  const [query, fragment] = [url.search.slice(1), percentDecode(url.hash.slice(1))]
   url.search = ''
   url.hash = ''
   return withOptions(url.href, query, fragment)
@@ -81,5 +82,5 @@ function prefixed(prefix: string, name: string): string {
 }
 
 function invalidAddress(remote: string, problem: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', `git repository ${remote}: ${problem}`)
+  return new ShoalError('invalid-argument', 'bad-dockerfile', `git repository ${withoutPassword(remote)}: ${problem}`)
 }

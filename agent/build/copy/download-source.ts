@@ -1,3 +1,4 @@
+import { withoutPassword } from '../../../src/base/text/parse-values.ts'
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
 import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { BuildSession } from '../build-session.ts'
@@ -5,7 +6,7 @@ import { secretLine } from '../git-authorization.ts'
 import { sourceFailed, type Copy } from './copy-failed.ts'
 import { TAKES_ALL } from './copy-filter.ts'
 import type { CopySource } from './copy-source.ts'
-import { percentDecoded, withoutPassword } from './download.ts'
+import { percentDecoded } from './download.ts'
 import type { DownloadedFile } from './kept-downloads.ts'
 import { safeName, UNNAMED } from './local-sources.ts'
 

@@ -3,6 +3,7 @@ import { utimes } from 'node:fs/promises'
 import { STATUS_CODES } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
+import { withoutPassword } from '../../../src/base/text/parse-values.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createSha256 } from '../../../src/system/sha256.ts'
 import { discard, type HttpConnections, type HttpReply } from '../../engine/registry/http-connections.ts'
@@ -85,11 +86,6 @@ export function percentDecoded(text: string): string {
   } catch {
     return text
   }
-}
-
-/** For messages and records. */
-export function withoutPassword(url: string): string {
-  return url.replace(/^(\w+:\/\/)[^/?#]*@/, '$1xxxxx@')
 }
 
 async function followed(url: string, connections: HttpConnections, options: DownloadOptions): Promise<HttpReply> {

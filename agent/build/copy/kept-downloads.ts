@@ -1,10 +1,11 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { withoutPassword } from '../../../src/base/text/parse-values.ts'
 import type { LayerStore } from '../../engine/image/layer-store.ts'
 import type { StepRecords } from '../solver/step-records.ts'
 import { keyInStack, keyOf } from '../solver/tree.ts'
 import { takeLayer } from '../step-root.ts'
-import { download, withoutPassword, type Downloaded, type Web } from './download.ts'
+import { download, type Downloaded, type Web } from './download.ts'
 
 const FILE = 'file'
 const METADATA_FILE = 'about.json'

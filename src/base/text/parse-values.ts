@@ -18,3 +18,8 @@ export function percentDecode(text: string): string {
     return text
   }
 }
+
+/** For messages and records. */
+export function withoutPassword(url: string): string {
+  return url.replace(/^(\w+:\/\/)[^/?#]*@/, '$1xxxxx@')
+}
