@@ -17,7 +17,7 @@ import { groupSlots, youngest } from './slots.ts'
 
 /** Key of the tasks without a service: containers attached to a network. */
 const NO_SERVICE = ''
-/** Time that a refused attachment is kept for its caller, which reads the reason and removes it. */
+/** Time that an attachment without an address is kept for its caller, which removes it unless the leader changes. */
 const REFUSED_KEPT_MS = 60_000
 
 /**
@@ -30,19 +30,22 @@ export class TaskReaper implements Reconciler {
   decide(view: StoreView, key: string, nowMs: number): Decision {
     const tasks = key === NO_SERVICE ? view.tasksWithoutService() : view.tasksOfService(key)
     const service = view.get('service', key)
-    const ended = tasks.filter(
-      task => task.spec?.attachment !== undefined && isTerminal(stateOf(task)) && !isRemovable(task),
+    const expiring = tasks.filter(
+      task =>
+        task.spec?.attachment !== undefined &&
+        (isTerminal(stateOf(task)) || stateOf(task) === 'new') &&
+        !isRemovable(task),
     )
     const doomed = [
       ...tasks.filter(isRemovable),
-      ...ended.filter(task => nowMs >= keptUntilMs(task)),
+      ...expiring.filter(task => nowMs >= keptUntilMs(task)),
       ...(service === undefined ? [] : beyondHistory(view, service, tasks)),
     ]
     const writes = doomed
       .slice(0, WRITES_PER_DECISION_MAX)
       .map(task => ({ action: 'remove', kind: 'task', id: task.id }) as const)
     if (doomed.length > writes.length) return { writes, wakeAtMs: nowMs }
-    const keptMs = ended.map(keptUntilMs).filter(untilMs => untilMs > nowMs)
+    const keptMs = expiring.map(keptUntilMs).filter(untilMs => untilMs > nowMs)
     return keptMs.length > 0 ? { writes, wakeAtMs: Math.min(...keptMs) } : { writes }
   }
 
