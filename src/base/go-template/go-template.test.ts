@@ -75,6 +75,7 @@ test('templates are stopped at their limits for time, output and depth', () => {
     '{{$x := "ab"}}{{range 100}}{{$x = print $x $x}}{{end}}',
     '{{$x := printf "%01000000d" 1}}{{range 100000}}{{eq $x $x}}{{end}}',
     '{{define "x"}}{{template "x"}}{{end}}{{template "x"}}',
+    `{{printf "${'%1000000[1]d'.repeat(4000)}" 1}}`,
     recursion,
     '{{1}}'.repeat(100_000),
   ])

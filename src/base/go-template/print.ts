@@ -1,3 +1,4 @@
+import { TemplateBudget } from './errors-and-limits.ts'
 import { FormatReader, type Directive } from './directive.ts'
 import { formatFloat } from './float.ts'
 import { bytesOfText, sliceBytes } from './byte-text.ts'
@@ -25,8 +26,12 @@ export function showValue(value: Value): string {
 export function printWithFormat(text: string, values: readonly Value[]): string {
   const reader = new FormatReader(text, values)
   const parts: string[] = []
-  for (let part = reader.next(); part !== undefined; part = reader.next())
+  // The template's budget sees only the result, and a short format can ask for gigabytes.
+  const budget = new TemplateBudget()
+  for (let part = reader.next(); part !== undefined; part = reader.next()) {
     parts.push(typeof part === 'string' ? part : part.before + format(part.value, part.directive))
+    budget.chargeFor(parts.at(-1))
+  }
   const unused = reader.unused().map(value => (value == null ? '<nil>' : `${typeOf(value)}=${showValue(value)}`))
   return parts.join('') + (unused.length === 0 ? '' : `%!(EXTRA ${unused.join(', ')})`)
 }
