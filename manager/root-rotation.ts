@@ -33,7 +33,7 @@ export class RootRotation implements AsyncDisposable {
   readonly #deps: RootRotationDeps
   readonly #group: TaskGroup
   readonly #changed = new WorkQueue<'changed'>()
-  /** Nodes that were asked to renew for `#signer`. */
+  /** Nodes that were asked to renew their certificates for the present signing key. */
   #asked = new Set<string>()
   #signer: Uint8Array = new Uint8Array()
   #nextBatchAtMs = 0

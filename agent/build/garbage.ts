@@ -32,6 +32,7 @@ export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheL
   }
 }
 
+/** The number of cache records, the time and the free disk space at the start of a garbage collection. */
 export interface GarbageCollectionRun {
   readonly records: number
   readonly nowMs: number

@@ -136,6 +136,7 @@ class Git {
     const settings = ['core.hooksPath=/dev/null', 'advice.detachedHead=false', 'init.defaultBranch=master']
     const command = ['env', ...environment, 'git', ...settings.flatMap(setting => ['-c', setting]), ...args]
     const how = { cwd: this.#folder, signal, env: proxyEnvironment(this.#options.proxies) }
+    // WITH_HEADER is a shell script that passes the header from stdin to git, which keeps it off the command line.
     const { code, stdout, stderr } = await (authorization === undefined
       ? processes.run(command, how)
       : processes.run(['sh', '-c', WITH_HEADER, 'sh', ...command], {

@@ -8,7 +8,10 @@ import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { Wakeup } from '../../src/base/async/wakeup.ts'
 import type { EnabledPlugin, EnabledPlugins } from '../engine/plugin/enabled-plugins.ts'
 
-/** A slow plugin must not delay the node's session. Its answer goes into a later description. */
+/**
+ * How long describe() waits for NodeGetInfo, so that a slow plugin does not delay the node's session. A late response
+ * goes into a later description.
+ */
 const DESCRIBE_WAIT_MS = 1_000
 
 export interface NodePluginsDeps {

@@ -36,8 +36,9 @@ interface Hold {
 }
 
 /**
- * The cluster volumes of this node. Guarantees: a task starts only while the leader's latest answer allows it, and a
- * volume or claim is reported as given up only when no container that used it runs or is starting.
+ * The cluster volumes of this node. A claim is one task's exclusive right to use, or to write to, a volume. Guarantees:
+ * a task starts only while the leader's latest answer allows it, and a volume or claim is reported as given up only
+ * when no container that used it runs or is starting.
  */
 export class NodeVolumes implements AsyncDisposable {
   readonly #deps: NodeVolumesDeps

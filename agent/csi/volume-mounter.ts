@@ -22,7 +22,7 @@ const KEY_END = 'csi0'
 export interface Mounter {
   /** Reads the ids of the volumes that the last daemon left mounted. */
   load(): Promise<void>
-  /** Ids of the volumes that may be mounted. */
+  /** Ids of the volumes that are possibly mounted: a mount was attempted, and no unmount has succeeded since. */
   ids(): readonly string[]
   /** @returns the volume's path on the host, which ends with its id */
   mount(assignment: VolumeAssignment, signal: AbortSignal): Promise<string>

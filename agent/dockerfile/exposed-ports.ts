@@ -23,6 +23,7 @@ export function exposedPorts(word: string, budget: Budget): readonly string[] {
   const { first, count } = rangeOf(ports, 'containerPort')
   if (host !== '' && rangeOf(host, 'hostPort').count !== count && count > 1)
     throw badDockerfile(`invalid ranges specified for container and host Ports: ${ports} and ${host}`)
+  // Charge the Dockerfile's work limit for each port. STEPS holds cost units, not build steps.
   budget.work(count * STEPS.word)
   return Array.from({ length: count }, (_none, at) => `${first + at}/${protocol.toLowerCase() || 'tcp'}`)
 }

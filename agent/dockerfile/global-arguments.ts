@@ -44,6 +44,7 @@ export function globalArguments(
       args.declareGlobals([[name, fallback]], escape, variables)
       // An argument that refers to its own earlier value inherits that value's dependencies.
       const earlier = uses.has(name) ? [...(declared.get(name)?.uses ?? [])] : []
+      // Charge the Dockerfile's work limit. STEPS holds cost units, not build steps.
       args.budget.work(earlier.length * STEPS.entry)
       const value = (build.buildArgs[name] ?? fallback) === undefined ? undefined : args.globals().get(name)
       declared.set(name, { value, uses: new Set([...uses, ...earlier]), declared: node })

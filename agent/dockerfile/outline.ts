@@ -123,6 +123,7 @@ class OutlineCollector {
     const mounted = new Set<string>()
     for (const { node, instruction } of [...triggers, ...instructions]) {
       const variables = args.variables(stage.config)
+      // Charge the Dockerfile's work limit. STEPS holds cost units, not build steps.
       args.budget.work(STEPS.instruction + instruction.original.length * STEPS.character)
       if (instruction.kind === 'run')
         for (const option of instruction.mounts) this.#addMount(option, variables, node, mounted)

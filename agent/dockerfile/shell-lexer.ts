@@ -5,7 +5,7 @@ import { ShellPattern } from './shell-pattern.ts'
 /** Variable lookup. get() is called for every variable that is used, so callers can track usage. */
 export interface Variables {
   get(name: string): string | undefined
-  /** The build's budget. Without it, each word gets a fresh one. */
+  /** Limits the memory and time spent on the whole Dockerfile. Without it, each word gets a fresh budget. */
   readonly budget?: Budget | undefined
 }
 

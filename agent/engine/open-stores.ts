@@ -173,6 +173,7 @@ async function openMappedFolders({
  * the mapped root; everything else is passed to it by descriptor.
  */
 async function restrictRootAccess({ dataRoot, execRoot, idMapping }: LocalEngineOptions): Promise<void> {
+  // closeFolder() makes a folder private to our user. The group, if given, may still traverse it.
   await closeFolder(dataRoot, idMapping === undefined ? undefined : rootOf(idMapping).gid)
   await closeFolder(execRoot)
   for (const folder of CONTAINER_VISIBLE_FOLDERS) await closeFolder(join(dataRoot, folder))

@@ -13,6 +13,7 @@ import { withoutMask } from '../../src/base/ip-address.ts'
 /** Most programs listen within a second. Later the interval is a tenth of the time waited. */
 const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
+/** Probe interval while the HTTP ingress holds requests until the service has a ready task. */
 const HELD_INTERVAL_MS = 50
 /** Maximum number of other tasks that are probed to learn which ports the service listens on. */
 const PROBED_TASKS_MAX = 3
@@ -78,6 +79,7 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
     .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
     .slice(0, PROBED_TASKS_MAX)
   const declared = table.ingress ? portsOf(service, task) : exposedPorts(wait)
+  // `task.restart` is set on a task that replaces another.
   const guessed = table.ingress || task.restart === undefined ? [] : USUAL_PORTS
   const awaited = await filterAsync([...new Set([...declared, ...guessed])], async port =>
     (await Promise.all(probed.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),

@@ -29,7 +29,10 @@ export interface Initialization {
   /** Where the process listens, as `ADDRESS:PORT`. */
   readonly listeners: (pid: number) => Promise<readonly string[]>
   readonly readActivity: ReadActivity
-  /** Called after each sample, with the value of TaskStatus.initializing. */
+  /**
+   * Called after each sample, with TaskStatus.initializing. True: the server must not be interrupted. False: it is idle
+   * and unhealthy. Undefined: neither.
+   */
   readonly report: (initializing: boolean | undefined, container: ContainerInspectResponse) => Promise<void>
   readonly clock: Clock
 }

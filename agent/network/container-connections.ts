@@ -13,6 +13,7 @@ import type { WantedNetworks } from './wanted-networks.ts'
 
 export interface ContainerConnectionsDeps {
   readonly known: KnownNetworks
+  /** Resolves network names and ids, including those of overlays that are not on this host yet. */
   readonly wanted: WantedNetworks
   readonly endpoints: AttachableEndpoints
   readonly attachments: ContainerAttachments
@@ -61,8 +62,8 @@ export class ContainerConnections {
   }
 
   /**
-   * Repairs a running container after a connect or disconnect that a crash interrupted. The container's record decides
-   * which networks it is on; endpoints on others are removed.
+   * Repairs a running container after a connect or disconnect that a crash interrupted. It stays on a local network
+   * only if its record lists the network and it has an endpoint there. If only one of the two exists, that is removed.
    */
   async repair(container: NetworkedContainer): Promise<void> {
     const { attachments, changes, known } = this.#deps
@@ -166,7 +167,10 @@ export class ContainerConnections {
       : { [modeNetwork(container)]: {}, ...container.endpoints }
   }
 
-  /** The container as it is after leaving the network. */
+  /**
+   * The container as it is after leaving the network. `hasLeftMode`: it has left the network that its NetworkMode
+   * names.
+   */
   #withoutNetwork(container: NetworkedContainer, network: Identified): NetworkedContainer {
     const endpoints = Object.fromEntries(Object.entries(container.endpoints).filter(([ref]) => !isExact(ref, network)))
     return {

@@ -34,6 +34,7 @@ export class SandboxSettings {
   /** Settings for a container with its own network namespace. */
   ofSandbox(record: SandboxRecord): ContainerSandbox {
     const { container } = record
+    // The hidden endpoint is the automatic one on the gateway bridge, which `docker inspect` does not show.
     const visible = record.endpoints.filter(endpoint => !endpoint.isHidden)
     const endpoints =
       container.mode === 'none'

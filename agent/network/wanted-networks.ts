@@ -20,7 +20,8 @@ export class WantedNetworks {
   }
 
   /**
-   * Networks of a new container: those in the request, or the one of its mode if the request names none, as in Docker.
+   * Chooses the networks of a new container: those in the request, or that of its NetworkMode if the request names
+   * none, as in Docker. `hasLeftMode` means that it does not join the latter.
    * @throws as find()
    */
   async choose(container: NetworkedContainer): Promise<NetworkedContainer> {

@@ -17,7 +17,7 @@ export interface PortKey {
   readonly key: string | Uint8Array
 }
 
-/** Disposal ends the offer and its connections. */
+/** An offer accepts connections from peers that know its pre-shared key. Disposal ends it and its connections. */
 export interface PortOffer extends Disposable {
   /** The address and port to connect to; undefined if no port could be opened. */
   readonly place: Promise<{ readonly address: string; readonly port: number } | undefined>
@@ -27,7 +27,10 @@ interface Offer extends PortKey {
   readonly serve: (connection: Duplex) => void
 }
 
-/** The port on which other nodes fetch data from this one. It is open only while something is offered. */
+/**
+ * The TLS port on which other nodes fetch data from this one; unrelated to Kubernetes' NodePort. It is open only while
+ * something is offered.
+ */
 export class NodePort {
   readonly #dataAddress: () => string
   readonly #offers = new Map<string, Offer>()

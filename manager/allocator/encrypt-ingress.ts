@@ -18,6 +18,9 @@ export function encryptIngress(allocation: Allocation): void {
   })
 }
 
+/**
+ * At `receive` nodes also accept encrypted packets, at `send` they send only those, at `done` they accept only those.
+ */
 function nextStep(view: StoreView, network: Network): EncryptionStep | undefined {
   const step = network.state?.encryptionStep
   if (step !== 'send' && !(wantsEncryption(view) && view.list('node').every(canEncrypt))) return undefined

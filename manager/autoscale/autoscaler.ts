@@ -29,6 +29,7 @@ const CLOCK_ERROR_MS = 60_000
 interface WatchedService {
   readonly sinceMs: number
   readonly dueAtMs: number
+  /** The replica counts that the metrics asked for within the scale-down cool-down. */
   readonly wishes: readonly Wish[]
 }
 

@@ -50,7 +50,7 @@ export interface UsageSource {
   readonly settings: AutoscaleSettings
   readonly replicas: number
   readonly nowMs: number
-  /** Tasks may not have run, or been measured, for long enough: missing data is not reported yet. */
+  /** Tasks may not have run, or been measured, for long enough, so missing data is not shown as a problem yet. */
   readonly isEarly: boolean
 }
 

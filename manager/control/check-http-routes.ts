@@ -35,12 +35,14 @@ export function checkHttpRoutes(
   before: Service | undefined,
   planned: PlannedServices = new Map(),
 ): void {
+  // Routes that this change adds are dated after all stored ones, because the earlier route wins a conflict.
   const service =
     before === undefined
       ? { ...make('Service', {}), spec }
       : routes.withTimes({ ...before, spec }, before, view.cluster(), NOT_YET_MS)
   const found = [...faults(view, service, routes, planned), ...unsupported(view, spec, routes)]
   if (found.length === 0) return
+  // The faults from before this change.
   const known = new Set([
     ...(before === undefined ? [] : faults(view, before, routes, new Map())),
     // Also tolerate the previous spec's unsupported labels, so that a rollback can return to it.
@@ -83,6 +85,7 @@ export function checkExposure(view: StoreView, next: Cluster): void {
   }
 }
 
+/** Why the ingress cannot serve the service's routes. @param known the cache of all services' parsed route labels */
 function faults(view: StoreView, service: Service, known: ServiceRoutes, planned: PlannedServices): readonly string[] {
   const { spec } = service
   if (spec === undefined) return []
@@ -113,6 +116,7 @@ function faults(view: StoreView, service: Service, known: ServiceRoutes, planned
     ...proxyLoadFaults(view, read.routes),
     ...conflicts(known.claimant(service, cluster), others),
     ...versionFaults(view, [
+      // The labels that a node of Shoal 0.1.0 refuses or ignores.
       ...read.newer,
       ...(takesFromLabel(spec.annotations?.labels ?? {}) ? [TAKES_ROUTES_FROM] : []),
     ]),

@@ -7,7 +7,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { serverCertificateFault, serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Why one of the routes' TLS secrets is unusable as their certificate. Undefined if all are usable. */
+/** Why a user-supplied certificate (a TLS secret) of these routes is unusable. Undefined if all are usable. */
 export function ownCertificateFault(view: StoreView, routes: readonly HttpRoute[]): string | undefined {
   for (const [name, hosts] of hostsOfSecrets(routes)) {
     const fault = faultOf(view.findByName('secret', name)?.spec, hosts)

@@ -102,7 +102,10 @@ export function firstStartWarnings(view: StoreView, before: Service, service: Se
   ]
 }
 
-/** The first-start variables by name. One that names a secret's file has the secret's version as its value. */
+/**
+ * The environment variables that a database reads only at its first start, by name. One that names a secret's file has
+ * the secret's version as its value.
+ */
 function firstStartSettings(service: Service): ReadonlyMap<string, string> {
   const { env = [], secrets = [] } = containerOf(service) ?? {}
   return new Map(

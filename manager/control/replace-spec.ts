@@ -66,6 +66,7 @@ export function hasRunWell(view: StoreView, service: Service, nowMs: number): bo
   if (lastGood.spec === undefined && service.updateStatus === undefined)
     return hasNoFailures && tasks.some(isTaskServing)
   const { state, allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
+  // `doubted` counts the new tasks whose HTTP responses are mostly errors, but that do not count as failing yet.
   const hasErrors = responses !== undefined && responses.doubted + responses.failing.length > 0
   return state === 'updating' && allReplacedAtMs > 0 && isProven && !hasErrors
 }

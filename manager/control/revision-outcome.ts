@@ -15,7 +15,10 @@ import { hasVersionOf } from './revision-content.ts'
 
 type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'service' | 'taskId'>>
 
-/** The state of a revision. Managers up to 0.3.0 record no outcome, and only flag revisions not known to be good. */
+/**
+ * The state of a revision. Managers up to 0.3.0 record no outcome, only two flags: `unapproved` (it has failed or was
+ * superseded) and `unconfirmed` (a client has watched it, and it has not succeeded).
+ */
 export function stateIn({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
   const { outcome, unapproved, unconfirmed } = revision
   if (unapproved === true) return outcome?.state === 'superseded' ? 'superseded' : 'failed'
@@ -34,6 +37,7 @@ export function judgeRevision(
   const { services } = stackObjects(view, name)
   const removed = revision.awaited.find(each => !services.some(service => nameOf(service) === each))
   if (removed !== undefined) return { state: 'superseded', reason: `the service ${removed} was removed` }
+  // Also await services that a dependency's update has restarted since the revision began (`followedUntilMs`).
   const awaited = services.filter(
     service => revision.awaited.includes(nameOf(service)) || (service.followedUntilMs ?? 0) > revision.createdAtMs,
   )
@@ -76,7 +80,10 @@ export function endedRevision(
   }
 }
 
-/** See StackRevision.unproven. Undefined if the service's version has run well, or a rollback has restored it. */
+/**
+ * The service's entry in `unproven`: true if its version was tried, false if it has no replicas. Undefined if the
+ * version has run well, or a rollback has restored it.
+ */
 function unprovenMarkOf(view: StoreView, service: Service, nowMs: number): boolean | undefined {
   const isRestored = service.restoredSpecVersion === service.specVersion && rolloutOf(service).state !== 'failed'
   if (isRestored || (hasRunWell(view, service, nowMs) && !isUnfinishedMigration(view, service))) return undefined

@@ -19,6 +19,7 @@ import { databaseProblems, PER_SERVICE, usesStartFirst, tasksAtOnce } from './da
 /** A service's mount of a named volume. */
 export interface VolumeUse {
   readonly service: Service
+  /** The service's name. The volume's is `mount.source`. */
   readonly name: string
   readonly mount: Mount
   readonly isSticky: boolean

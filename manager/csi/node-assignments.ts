@@ -46,6 +46,7 @@ export function storeReport(tx: StoreTx, nodeId: string, report: ReportVolumeReq
   if (volume === undefined || onThisNode === undefined || !isKnownToNode(onThisNode)) return
   const error = report.error?.slice(0, ERROR_LENGTH_MAX) ?? onThisNode.error
   const isUnmounted = report.isUnmounted && onThisNode.state === 'pending-node-unpublish'
+  // The claim names the one task that may use or write the volume. A revoked one lasts until its container has stopped.
   const { claim } = volume
   const isStopped = claim?.isRevoked === true && claim.nodeId === nodeId && claim.taskId === report.stoppedTaskId
   if (!isUnmounted && !isStopped && error === onThisNode.error) return

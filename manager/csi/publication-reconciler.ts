@@ -19,9 +19,10 @@ export const LINGER_MS = 2_000
 const TASK_WRITES_MAX = 200
 
 /**
- * Decides to which nodes a cluster volume is published, and which task holds its claim. Guarantees, whatever the
- * scheduler assigns: a single-node volume is usable on at most one node, and a publication or claim that a node may
- * have seen ends only with the node's report or its removal from the cluster. Key: a volume's id.
+ * Decides to which nodes a cluster volume is published, and which task holds its claim: the exclusive right to use or
+ * write it. Guarantees, whatever the scheduler assigns: a single-node volume is usable on at most one node, and a
+ * publication or claim that a node may have seen ends only with the node's report or its removal from the cluster. Key:
+ * a volume's id.
  */
 export class PublicationReconciler implements Reconciler {
   readonly name = 'publications'

@@ -63,6 +63,7 @@ export async function* streamAssignments(
     await changed.ready(signal)
     await pacer.wait(signal)
     if (deps.rounds.isNeeded && !changed.has(EVERYTHING)) {
+      // Let task changes accumulate until this stream's turn. Any other change ends the wait early.
       await session.gatherTasks(deps.rounds.wait(() => 1))
       signal.throwIfAborted()
     }

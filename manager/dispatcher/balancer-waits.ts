@@ -51,7 +51,7 @@ export class BalancerWaits {
     readonly logger: Logger
     readonly view: () => StoreView
     readonly tableOf: (networkId: string) => SharedTable | undefined
-    /** See NetworkTablePacer.lagMs. */
+    /** The extra time that tables need at present, because most nodes are slow to apply them. */
     readonly lagMs: () => number
   }) {
     this.#lagMs = options.lagMs

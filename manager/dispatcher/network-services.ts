@@ -40,6 +40,7 @@ export function publicAliases(
 export function removedServices(view: Pick<StoreView, 'get'>, tasks: readonly Task[]): NetworkService[] {
   const removed = new Map<string, NetworkService>()
   for (const task of tasks) {
+    // originOf() is the id of the service whose spec the task has, also for a one-off task.
     const [serviceId, { serviceAnnotations }] = [originOf(task), task]
     if (serviceId === '' || removed.has(serviceId) || view.get('service', serviceId) !== undefined) continue
     const group = groupOf(serviceAnnotations)

@@ -35,6 +35,7 @@ export class StoreRounds {
       if (this.#cost >= this.#costMax) {
         this.#cost = 0
         await this.#deps.clock.sleep(0)
+        // The empty transaction waits for the writes that are queued before it.
         await this.#deps.store.update(() => {})
       }
       this.#cost += admit()

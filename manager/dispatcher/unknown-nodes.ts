@@ -67,6 +67,7 @@ export class UnknownNodes implements Disposable {
   #startTimer(nodeId: string): void {
     const { store, clock, overload, declareDown } = this.#deps
     const view = store.view()
+    // After a restore from a backup, a node has until `expectedUntilMs` to connect.
     const delayMs = Math.max(
       GRACE_PERIODS_UNKNOWN * heartbeatPeriodMsOf(view.cluster()),
       (view.get('node', nodeId)?.expectedUntilMs ?? 0) - clock.nowMs(),

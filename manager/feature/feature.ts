@@ -37,7 +37,10 @@ export interface ManagerParts extends FeatureParts {
   readonly hasLeader: () => boolean
 }
 
-/** A background loop with side effects or in-memory state. It may be disposed without having been started. */
+/**
+ * A background loop with side effects or in-memory state, on the leader or (see runOnEveryManager) on each manager. It
+ * may be disposed without having been started.
+ */
 export interface LeaderService extends AsyncDisposable {
   start(): void
 }

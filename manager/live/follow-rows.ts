@@ -13,7 +13,7 @@ export interface RowSource {
   readonly store: Pick<ReplicatedStore, 'view' | 'changesSince' | 'recentChanges'>
   readonly clock: Clock
   readonly status: () => Pick<ManagerStatusResponse, 'hasLeader' | 'leaderAddr' | 'leaderlessMs' | 'leaderlessReason'>
-  /** See ManagerStates. */
+  /** The managers' Raft statuses as this manager sees them, used until the leader answers listManagers(). */
   readonly ownManagers: () => ManagerStatuses
   readonly listManagers: () => Promise<readonly Node[]>
 }

@@ -51,7 +51,10 @@ function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
   return node.status?.state !== 'down' && nextImagesOf(service, task, node).length > 0 && supports(node, 'early-pulls')
 }
 
-/** Whether the task's node has its successor's image. The successor cannot pull it before it is placed there. */
+/**
+ * Whether the task's node has its successor's image, which the successor cannot pull before it is placed there. Also
+ * `present` if no prefetch is to be waited for.
+ */
 export function nextImageOf(plan: ServicePlan, task: Task): 'present' | 'fetching' | 'missing' {
   const { specVersion, updateStatus: status } = plan.service
   const [node, fetched] = [plan.node(task.nodeId), task.status?.fetched]

@@ -55,7 +55,7 @@ function hasRecovered(plan: ServicePlan, clean: readonly Task[], monitorMs: numb
   return false
 }
 
-/** Tasks that have the current update's template, but were created by earlier updates. */
+/** Tasks that have the current update's template, but were created by earlier updates or by restarts. */
 export interface Inherited {
   /** Tasks that do not serve yet, made by an earlier update, or as replacements of failed or lost ones. */
   readonly waiting: readonly Task[]

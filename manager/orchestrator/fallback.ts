@@ -66,6 +66,7 @@ function neededOldTasks(plan: ServicePlan): readonly Task[] {
   const isLost = ({ nodeId }: Task): boolean => nodeId !== '' && isNodeDead(plan.node(nodeId))
   const old = tasks.filter(task => occupiesSlot(task) && !isLost(task) && plan.isDirty(task))
   if (old.length === 0) return []
+  // The new version is not trusted after a failed update, or while its tasks' HTTP errors put it in doubt.
   const isTrusted =
     !hasFailedUpdate(plan.service) && !hasDoubtedTasks(plan) && awaitedResponses(plan, config) === undefined
   if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, config.monitorMs))) return []

@@ -54,8 +54,10 @@ export function leaveNode(plan: ServicePlan, task: Task, slot: Slot, successor: 
   const sinceMs = leavingSinceMs(plan, task)
   if (successor !== undefined && plan.gate.stopFor(task, successor)) return
   const last = youngest(slot)
+  // A successor's `besideSinceMs` is the `leavingSinceMs` of the task that it relieves.
   const hasSuccessorFailed = last?.restart?.besideSinceMs === sinceMs && hasFailedByItself(last)
   if (successor === undefined && !hasSuccessorFailed) plan.create(successorOf(plan, task, sinceMs))
+  // With `excludesPredecessor`, the leaving task's own place is reserved for the successor.
   const hasPlace = successor !== undefined && (successor.nodeId !== '' || successor.restart?.excludesPredecessor)
   const placeLimitMs = Math.max(sinceMs, successor?.meta?.createdAtMs || plan.nowMs) + DRAIN_PLACE_LIMIT_MS
   if (!plan.waitsUntil(Math.min(sinceMs + DRAIN_HEALTH_LIMIT_MS, hasPlace ? Infinity : placeLimitMs)))

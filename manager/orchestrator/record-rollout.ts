@@ -93,7 +93,7 @@ function hasPassed(plan: ServicePlan, tasks: readonly Task[], mustComplete: bool
   const last = tasks.at(-1)
   if (last !== undefined && stateOf(last) === 'complete' && isMeantToEnd(plan.service)) return true
   if (mustComplete) return false
-  // The next run of a schedule may replace a task before its monitor period is over.
+  // Jobs and scheduled services skip the monitor period: the next run may replace a task before it is over.
   if (hasRuns(plan.service)) return tasks.some(isTaskHealthy)
   return tasks.some(task => isTaskLive(task) && hasProvedItself(plan, task, configOf(plan.service).monitorMs))
 }
@@ -119,6 +119,7 @@ function findFailure(
     if (erring !== undefined) return explainUpdate(plan, `update waits ${dueToHttpErrors(erring)}`)
   }
   const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
+  // `initializing` is false, rather than absent, for a starting replica with data that is idle and unhealthy.
   const unhealthy = live.find(({ status }) => status?.initializing === false)
   if (unhealthy !== undefined) return taskFailure(unhealthy, 'keeps failing its health check')
   const isWaiting = unfinished.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)

@@ -9,8 +9,8 @@ export interface SlotData {
   /** Each slot has its own volume name, so scaling keeps the lowest slot numbers, as a StatefulSet does. */
   readonly isPerSlot: boolean
   /**
-   * By slot number: its volume with the strongest claim. A volume that is added later becomes primary in whichever slot
-   * is updated first, and must not outrank the older data.
+   * By slot number: its primary volume, or else its oldest. Age also decides between primary ones: a volume that is
+   * added later becomes primary in whichever slot is updated first, and must not outrank the older data.
    */
   readonly volumes: ReadonlyMap<number, Volume>
 }

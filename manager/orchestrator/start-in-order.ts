@@ -52,6 +52,7 @@ export function followUpdates(plan: ServicePlan): void {
   const { service, order } = plan
   if (order === undefined || service.spec?.task === undefined || isJobMode(serviceMode(service))) return
   const { dependencyUpdatedAtMs: followedMs } = order
+  // `followedUntilMs` is the time of the last dependency update that has been handled.
   if (followedMs <= (service.followedUntilMs ?? 0) || hasUnfinishedUpdate(service)) return
   const predatesUpdate = (task: Task): boolean =>
     occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < followedMs

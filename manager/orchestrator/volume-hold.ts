@@ -19,6 +19,7 @@ export function volumeHold(view: StoreView, task: Task): 'stop' | 'stay' | undef
   const move = volumes.find(isCuttingOver)?.move
   if (move !== undefined) return mayStopFor(view, task, move) ? 'stop' : 'stay'
   if (volumes.length === 0 || isNodeDead(view.get('node', task.nodeId))) return undefined
+  // `stuck` says why a volume's data cannot leave its drained node.
   return volumes.every(({ stuck }) => stuck === undefined) ? 'stay' : undefined
 }
 

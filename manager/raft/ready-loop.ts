@@ -56,11 +56,11 @@ export interface ReadyLoopOptions {
   readonly machine: StateMachine
   /** The base of the log when this process opened it. */
   readonly base: LogBase
-  /** Changed by the loop alone. */
+  /** The Raft membership tables by log index. Changed by the loop alone. */
   readonly tables: MemberHistory
   readonly receiver: Pick<SnapshotReceiver, 'accepted'>
   readonly peers: Pick<PeerSet, 'send' | 'setMembers'>
-  /** Sends a leader's appends. */
+  /** Sends a leader's messages, first to the voters that it needs for a majority. */
   readonly first: Pick<MajorityFirst, 'send'>
   readonly logger: Logger
   readonly clock: Pick<Clock, 'monotonicMs'>

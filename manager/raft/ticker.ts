@@ -6,7 +6,7 @@ import type { RaftClock } from './raft-timing.ts'
 /** Heartbeats that an idle leader sends within one election timeout. */
 const IDLE_HEARTBEATS = 3
 
-/** The election timeout grows to this multiple of the configured one at most. */
+/** Delays stretch the election timeout to this multiple of the configured one at most. */
 const FACTOR_MAX = 4
 /** The timeout is kept at this multiple of the longest recent delay. */
 const MARGIN = 4

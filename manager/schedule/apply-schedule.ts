@@ -137,7 +137,10 @@ function startRun(service: Service, replicas: number, nowMs: number): Service {
   }
 }
 
-/** The schedule status after a run has started. The tasks of a service whose runs end are replaced at once. */
+/**
+ * The schedule status after a run has started. `runVersion` names the spec version whose tasks replace older ones at
+ * once, without a rolling update; it is 0 for a long-running service.
+ */
 export function noteRun(status: ScheduleStatus, service: Service, nowMs: number): ScheduleStatus {
   return {
     ...status,

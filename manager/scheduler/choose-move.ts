@@ -36,7 +36,8 @@ export function chooseMove(
 ): Move | undefined {
   const [first] = tasks
   if (first === undefined) return undefined
-  // A task that followed a job or a crash loop would move back and forth.
+  // Preferences for jobs or crash-looping services are marked volatile, which gives no reason to move: a task that
+  // followed them would move back and forth.
   const levels = treeLevels(first, surroundings).map(level =>
     level.serviceIds?.every(counts) === false ? { ...level, isVolatile: true } : level,
   )
@@ -51,6 +52,7 @@ export function chooseMove(
   const candidates = places.filter(({ load }) => isOpen(load) && isFit(filters, load))
   const best = bestByBranch(candidates, scorer)
   const byNode = new Map(tasks.map(task => [task.nodeId, task]))
+  // `gain` is the growth of the imbalance, so the most negative one wins.
   let found: { readonly from: Place; readonly to: Place; readonly gain: readonly number[] } | undefined
   for (const from of places) {
     if (!byNode.has(from.load.node.id)) continue

@@ -14,7 +14,10 @@ export function hostOf(node: Node): string {
   return node.description?.hostname ?? node.id
 }
 
-/** Nodes that may have volumes unknown to this leader. Down nodes count only if they are flagged as having some. */
+/**
+ * Nodes that may have volumes unknown to this leader. A down node counts only if it has not reported its volumes since
+ * the cluster was restored (`hasUnknownVolumes`).
+ */
 export function unheardNodes(view: StoreView, inventories: VolumeInventories): readonly Node[] {
   const nodes = view.list('node').filter(node => supports(node, 'sticky-volumes'))
   // If a host has rejoined as a new node, its report also covers its old node entry.

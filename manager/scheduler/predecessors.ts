@@ -34,6 +34,7 @@ export function predecessorsOf(view: StoreView, pending: readonly Task[]): Prede
     groupBy(view.tasksOfService(service.id).filter(occupiesNode), taskSlotText),
   )
   const find = (task: Task): Task | undefined => {
+    // `besideSinceMs` is set on the successor of a task that is leaving its node, as in a drain.
     const { byUpdate, waitForPredecessor, besideSinceMs, predecessorId = '' } = task.restart ?? {}
     if (!byUpdate && !waitForPredecessor && besideSinceMs === undefined) return undefined
     const [named, service] = [view.get('task', predecessorId), view.get('service', task.serviceId)]

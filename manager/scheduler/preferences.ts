@@ -10,7 +10,8 @@ import { createServiceFilter } from './service-filters.ts'
 const MET = 'met'
 
 /**
- * The levels of the placement tree, outermost first. Descriptors that are neither a label nor a constraint are skipped.
+ * The levels of the placement tree, outermost first. A descriptor is a label to spread over, or a soft constraint (a
+ * "wish"); others are skipped.
  */
 export function treeLevels(task: Task, surroundings: Surroundings): readonly TreeLevel[] {
   return (task.spec?.placement?.preferences ?? [])
@@ -38,5 +39,6 @@ function softConstraintLevel(text: string, task: Task, surroundings: Surrounding
     : ({ node }: NodeLoad) => isNodeMet(node)
   const level = { branchOf: (load: NodeLoad) => (isMet(load) ? MET : ''), preferred: MET }
   if (!isAboutServices(constraint)) return level
+  // An anti-affinity is volatile: its preferred nodes change as other services move, which is no reason to move a task.
   return { ...level, isVolatile: !isNear(constraint), serviceIds: surroundings.services.idsOf(constraint, task) }
 }

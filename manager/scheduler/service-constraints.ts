@@ -96,6 +96,7 @@ export function constraintsAboutServices(expressions: readonly string[] | undefi
     .filter(isAboutServices)
 }
 
+/** True for an affinity, false for an anti-affinity. */
 export function isNear({ operator }: Constraint): boolean {
   return operator === '==' || operator === 'in'
 }

@@ -28,8 +28,8 @@ export interface VolumeNeed extends DataChoice {
 }
 
 /**
- * Where the data of volumes lies, including the placements of one plan. Slots are bound by their service's name, so
- * that a stack finds its data after it is removed and deployed again.
+ * The nodes that have each volume's data (its "homes"), including the placements of one plan. Slots are bound by their
+ * service's name, so that a stack finds its data after it is removed and deployed again.
  */
 export class VolumeHomes {
   readonly #view: StoreView
@@ -94,6 +94,7 @@ export class VolumeHomes {
     const isPlaced = needs.some(({ homes }) => homes.length > 0)
     const lacks = (nodeId: string): readonly string[] =>
       needs.flatMap(need => {
+        // `doubt` is set while a user has to choose the data, and says how.
         if (need.doubt !== undefined) return need.doubt
         const home = (need.homes.length > 0 ? need.homes : this.#homesOf(need.name)).find(
           each => each.nodeId === nodeId,

@@ -46,6 +46,8 @@ export function applyServices(
   }
   const earlierSharingProblems = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
   const routes = new ServiceRoutes()
+  // The existing services as they will be after the deployment, with new routes dated now, for the route conflict
+  // check.
   const planned = new Map<string, Service>()
   for (const spec of wanted) {
     const service = existingServiceFor(spec)

@@ -131,6 +131,7 @@ function withRollbackWarnings(change: StackChange, { revision, substitutes }: Ro
 function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: ServiceSpec): ServiceSpec {
   const name = nameOf({ spec })
   const failed = view.get('stack', request.name)?.revisions.findLast(each => revisionCause(each) !== 'outside-change')
+  // `unconfirmed`: a client has watched the revision, and it has not succeeded.
   if (request.afterFailure !== true && failed?.unconfirmed !== true) return spec
   const deployed = failed?.services.find(each => nameOf({ spec: each }) === name)
   const present = view.findByName('service', name)

@@ -61,6 +61,7 @@ function recordChange(
     addRevision(tx, name, { ...note, ...policy, client, awaited }, last, nowMs)
   } else if (state === 'running' && stored?.rollbackTo === undefined && (request.watched || request.onFailure))
     updateNewest(tx, name, revision => ({ ...revision, ...policy }))
+  // `repeatedAtMs` records that a client has deployed the same content again after an automatic rollback.
   if (!isSame || request.content === undefined || stored.repeatedAtMs !== undefined) return
   if (
     revisionCause(stored) === 'automatic-rollback' ||
@@ -106,6 +107,7 @@ function lastRevision(
   const stored = tx.get('stack', name)?.revisions.at(-1)
   if (afterFailure !== true || stored === undefined) return replacedRevision(tx, name, REPLACED, nowMs)
   const { onFailure: _policy, rollbackNote: _note, ...revision } = stored
+  // `unapproved` is the flag by which versions up to 0.3.0 know a failed revision.
   if ((revision.outcome?.state ?? 'running') !== 'running') return { ...revision, unapproved: true }
   return endedRevision(tx, revision, { state: 'failed', reason: 'its client has rolled it back' }, nowMs)
 }

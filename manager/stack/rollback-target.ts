@@ -30,6 +30,7 @@ export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
       (hasFailed(latest) || !isSameRevision(startedAsIn(latest, each), latest)),
   )
   if (revision === undefined) return undefined
+  // `unproven` has the services whose version has not run well: true if it was tried, false if it has had no task.
   const substitutes = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
     const hadRunWell = (each: StackRevision): boolean =>
       specIn(each, name) !== undefined &&
@@ -82,6 +83,7 @@ function whyNotFound(revisions: readonly StackRevision[], number: number): strin
   if (revisions.length === 0) return 'does not exist, or has no revisions yet'
   const kept = `kept: ${revisions.map(revision => revision.number).join(', ')}`
   if (number !== 0) return `has no revision ${number}; ${kept}`
+  // `unapproved` marks a revision that has failed or was superseded.
   if (!revisions.slice(0, -1).some(({ unapproved }) => unapproved)) return `has no revision before the last; ${kept}`
   return `has no earlier revision that ran well; to use one anyway, name its number; ${kept}`
 }

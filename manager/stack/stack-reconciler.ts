@@ -146,6 +146,7 @@ function awaitedWork(view: StoreView, after: StoreView, name: string): string | 
 
 /** Starts tracking a revision that an older manager left unfinished. Any rollback stays up to its client. */
 function adopt(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
+  // Older managers set only flags. `unapproved`: failed or superseded. `unconfirmed`: watched, and not yet succeeded.
   if (last.outcome !== undefined || last.unapproved === true) return undefined
   const services = stackObjects(view, stack.id).services.filter(service => hasVersionOf(view, last, service))
   if (last.unconfirmed !== true && !services.some(hasUnfinishedUpdate)) return undefined
@@ -180,7 +181,10 @@ function write(object: Stack): Decision {
   return { writes: [{ action: 'update', kind: 'stack', object }] }
 }
 
-/** The progress of an update and allocated addresses do not count. */
+/**
+ * Whether a service's change can affect its stack's revision, as a restart for a dependency's update
+ * (`followedUntilMs`) can. The progress of an update and allocated addresses do not count.
+ */
 function hasRelevantChange(service: Service, old: Service | undefined): boolean {
   const facts = (each: Service | undefined): unknown => [
     ...[each?.specVersion, each?.spec?.replicated, each?.updateStatus?.state],

@@ -23,7 +23,7 @@ export interface DependencyContext {
   readonly nowMs: number
   /** Whether a task has the service's present version. */
   readonly isCurrent: (service: Service, task: Task) => boolean
-  /** Schedules another check, for a state that is not trusted yet. */
+  /** Schedules another check, as when a node has just returned and its tasks' stored states may be stale. */
   readonly lookAgainAt: (atMs: number) => void
 }
 

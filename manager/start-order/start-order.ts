@@ -29,6 +29,7 @@ export class StartOrder {
   readonly #context: DependencyContext
   /** Versions of which a task has reached a node: restarts of these do not wait for jobs. */
   readonly #startedVersions: ReadonlySet<number>
+  /** Cached results of findAwaited(), by `isRestart`. */
   readonly #awaited = new Map<boolean, string | undefined>()
   #lookAgainMs = Infinity
 
@@ -53,7 +54,10 @@ export class StartOrder {
     return dependenciesOf(service).length === 0 ? undefined : new StartOrder(service, context)
   }
 
-  /** Time of the next check for a state that is not trusted yet; Infinity if only a change matters. */
+  /**
+   * When to check again even without a change: a returning node has had time to report its tasks, or
+   * JOB_UPDATE_GRACE_MS is over. Infinity if only a change matters.
+   */
   get lookAgainMs(): number {
     return this.#lookAgainMs
   }
@@ -63,6 +67,7 @@ export class StartOrder {
    * replacements of crashed tasks, nor the tasks of an update, which has waited itself.
    */
   awaitedBy(task: Task): string | undefined {
+    // A task does not wait if it starts beside one that is leaving its node (`besideSinceMs`) or being rebalanced.
     const { besideSinceMs, moveReason, waitForPredecessor } = task.restart ?? {}
     if ((besideSinceMs !== undefined && !waitForPredecessor) || moveReason !== undefined) return undefined
     return this.#awaitedServices(
@@ -167,6 +172,7 @@ function lastDependencyUpdateMs(view: StoreView, service: Service): number {
 /** Whether the orchestrator is about to restart the service for the update of a dependency. */
 export function isRestartDue(view: StoreView, service: Service): boolean {
   if (isJobMode(serviceMode(service)) || hasUnfinishedUpdate(service)) return false
+  // `followedUntilMs` is the time of the last dependency update that the orchestrator has handled.
   return lastDependencyUpdateMs(view, service) > (service.followedUntilMs ?? 0)
 }
 

@@ -20,7 +20,7 @@ export const IMAGES_MAX = 1_000
 export const SUPERSEDED_MAX = 5
 const DIGEST_PREFIX = /^(?:sha256:)?([0-9a-f]{12,64})$/
 
-/** All versions, oldest first. */
+/** All versions of all pushed images, oldest first. */
 export function imagesOf(view: StoreView): readonly PushedImage[] {
   return view.cluster()?.imageCatalog?.images ?? []
 }
@@ -60,7 +60,8 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
   // An image that a user pushed never becomes owned by a stack.
   const owner = known !== undefined && known.owner === undefined ? undefined : pushed.owner
   if (known?.superseded === false && known.owner === undefined) return
-  // The record of an unused image is written again, which renews its time.
+  // Skip a build whose inputs digest is unchanged, unless its image is unused: writing the record again renews its
+  // time.
   if (known?.superseded === false && known.owner?.inputs === owner?.inputs && isUsed(known)) return
   const others = before
     .filter(image => !isOfTag(image) || image.digest !== pushed.digest)

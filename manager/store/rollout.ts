@@ -7,6 +7,7 @@ import { managersWithout } from './outdated-managers.ts'
 
 /** The outcome of a rollout or revision that begins now. */
 export function runningOutcome(view: StoreView, nowMs: number): Outcome {
+  // An older manager may lead and never end the outcome, so clients are not shown a provisional one.
   const isProvisional = managersWithout(view, 'outcomes').length > 0
   return make('Outcome', { state: 'running', startedAtMs: nowMs, isProvisional })
 }

@@ -1,8 +1,8 @@
 import type { Service } from '../../src/api/generated/objects.ts'
 
 /**
- * The number of a service's next spec. Tasks with that number count as up to date, so no earlier spec may have it.
- * It is the service's version, unless that is pending because the same commit has written the service already.
+ * The number of a service's next spec. Tasks with that number count as up to date, so no earlier spec may have it. It
+ * is the service's version, unless that is pending (negative) because the same commit has written the service already.
  * @param storeVersion of the committed state, where the caller knows it
  */
 export function nextSpecVersion(service: Service, storeVersion = 0): number {

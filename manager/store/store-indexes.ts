@@ -45,7 +45,10 @@ export function createIndexes(tasks: readonly Task[], nodes: readonly Node[]): S
   }
 }
 
-/** Replaces `old` by `task`. One of them is undefined for a creation or a removal. */
+/**
+ * Replaces `old` by `task`. One of them is undefined for a creation or a removal.
+ * @param edit identifies a series of changes, which may modify in place the tree nodes that it has already copied
+ */
 export function indexTask(
   indexes: StoreIndexes,
   old: Task | undefined,

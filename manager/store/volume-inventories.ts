@@ -1,4 +1,4 @@
-/** Data that a node has set aside from a volume. */
+/** Former data of a volume, which a node keeps under another volume name, as after a failover or restore. */
 export interface SetAside {
   readonly nodeId: string
   readonly name: string
@@ -9,7 +9,7 @@ export interface SetAside {
 /** The volumes that nodes have reported to this leader, with or without a record. */
 export interface VolumeInventories {
   hasReported(nodeId: string): boolean
-  /** Ids of the nodes that have a plain volume of this name. */
+  /** Ids of the nodes that have a local volume of this name without driver options. */
   holdersOf(name: string): readonly string[]
   /** Whether that node's volume has no files. */
   isEmpty(name: string, nodeId: string): boolean

@@ -10,7 +10,10 @@ export function areVolumesSupported(view: StoreView): boolean {
   return managersWithout(view, 'sticky-volumes').length === 0
 }
 
-/** The record of a volume that the node has not marked yet. */
+/**
+ * A new record of a sticky volume. Its epoch, the generation number of its data, is 0 until the node has marked the
+ * data with one.
+ */
 export function newVolume(id: string, name: string, node: Node, hasData: boolean): Volume {
   return make('Volume', {
     id,
@@ -63,7 +66,7 @@ export function backupSecretName(view: StoreView, label: string, stack: string |
   return label !== '' && stack && view.findByName('secret', `${stack}_${label}`) ? `${stack}_${label}` : label
 }
 
-/** Whether this cluster is that incarnation, or was restored from it. */
+/** Whether this cluster's state has been through the restore with this number (its incarnation). Always true for 0. */
 export function descendsFrom(view: StoreView, incarnation = 0): boolean {
   return incarnation === 0 || view.cluster()?.incarnations.includes(incarnation) === true
 }

@@ -32,6 +32,7 @@ interface Answerer {
 
 /** One connection between this host's daemon, which asks, and a node. */
 interface Relay {
+  /** The data that the daemon sends to the node. */
   readonly asked: AsyncIterable<RelayPart>
   readonly answer: (answerer: Answerer) => void
   readonly over: Promise<void>

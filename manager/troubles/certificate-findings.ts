@@ -129,6 +129,7 @@ function missingCertificate(host: string, { directory }: AcmeSettings): Finding 
   return {
     ...base,
     graceMs: 30 * SECOND_MS,
+    // The trouble is listed after `graceMs`, but raises an alert only after `tellAfterMs`.
     tellAfterMs: ISSUANCE_GRACE_MS,
     cause: 'The cluster has no certificate authority to order one from.',
     remedy:

@@ -77,6 +77,7 @@ function nodeDownFinding({ view }: DetectionContext, node: Node, managers: reado
     subject: nodeSubject(node),
     sinceMs: node.downSinceMs || undefined,
     graceMs,
+    // The trouble is listed after `graceMs`, but raises an alert only after `tellAfterMs`.
     tellAfterMs: Math.max(graceMs, MINUTE_MS),
     isCritical: isUnreachableManager && failureTolerance(managers) <= 0,
     title: `Node ${name} is down`,

@@ -16,7 +16,10 @@ import { explainFailure, taskDetails, type Explanation } from './task-failure.ts
 import { serviceOutageIds } from './task-findings.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
-/** Delays for reporting missing replicas. Longer than those of more specific troubles, which are thus listed first. */
+/**
+ * Delays until missing replicas are listed (`graceMs`) and raise an alert (`tellAfterMs`). Longer than those of more
+ * specific troubles, which are thus listed first.
+ */
 const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
 /**
  * Delays for reporting a slow start: a first start, or one beside serving replicas. They count per task, so a long
@@ -32,6 +35,7 @@ export function replicaFindings(
 ): readonly Finding[] {
   const { view, nowMs } = context
   const { service, starting } = summary
+  // Skip jobs and scheduled services, whose tasks are meant to end.
   if (hasRuns(service)) return []
   const { serving, wanted, ended, figure } = countReplicas(context, summary)
   if (serving >= wanted) return []

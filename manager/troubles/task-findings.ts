@@ -48,6 +48,7 @@ export function taskFindings(
   const loops = [...(crashes ?? [])].flatMap(([slot, series]) =>
     summary.retried.has(slot) && isLooping(series, context.nowMs) ? series : [],
   )
+  // Jobs, and scheduled services whose tasks end, are judged by their runs.
   const failures = hasRuns(summary.service)
     ? [...failedRun(context, summary, loops), ...stuckRun(context, summary)]
     : [...stoppedTaskFindings(context, summary), ...crashLoop(context, summary, loops)]

@@ -52,14 +52,17 @@ export class TroubleCache implements TroubleSource {
     return this.#response.list ?? EMPTY
   }
 
+  /** Whether the trouble is tracked, even if it is not listed. */
   isFound(id: string): boolean {
     return this.#monitor?.isFound(id) === true
   }
 
+  /** Whether the trouble is probably over: recovering, or no longer detected. */
   isEnding(id: string): boolean {
     return this.#monitor?.isEnding(id) === true
   }
 
+  /** When the last outage without a leader ended, or else when this manager started. */
   quorumSinceMs(): number {
     return this.#quorumSinceMs
   }

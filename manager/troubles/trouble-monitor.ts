@@ -95,10 +95,12 @@ export class TroubleMonitor implements LeaderService {
     }
   }
 
+  /** Whether the trouble is tracked, even if it is not listed. */
   isFound(id: string): boolean {
     return this.#tracker.has(id)
   }
 
+  /** Whether the trouble is probably over: recovering, or no longer detected. */
   isEnding(id: string): boolean {
     return this.#tracker.isEnding(id)
   }
@@ -130,6 +132,7 @@ export class TroubleMonitor implements LeaderService {
       list: {
         troubles: troubles.slice(0, TROUBLES_MAX),
         omitted: Math.max(0, troubles.length - TROUBLES_MAX),
+        // Until a new leader has had time to hear from all nodes, a trouble missing from the list may not be over.
         isSettled: isNewCluster || clock.monotonicMs() - this.#startedMs >= SETTLE_MS,
       },
       counts: this.#detector.count(view, managers, nodeId),

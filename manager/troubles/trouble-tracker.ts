@@ -5,6 +5,7 @@ import { SECOND_MS, type Finding } from './finding.ts'
 
 /** Time that a new leader needs to hear from all nodes, and to see whether a crash loop continues. */
 export const SETTLE_MS = 45 * SECOND_MS
+/** Default hold time: how long a trouble stays listed after it was last detected. */
 const HOLD_MS = 10 * SECOND_MS
 /** How long effects may outlast their root cause before they are listed as separate troubles. */
 const LINGER_MS = 60 * SECOND_MS
@@ -19,6 +20,7 @@ interface Entry {
   readonly finding: Finding | undefined
   readonly wasListed: boolean
   readonly keptUntilMs: number
+  /** The id of the trouble that causes this one, and until when this one stays folded into it. */
   readonly explained: { readonly by: string; readonly untilMs: number } | undefined
 }
 
@@ -58,6 +60,7 @@ export class TroubleTracker {
     return finding === undefined || finding.isRecovering === true
   }
 
+  /** The tracked troubles that are or were listed, by id. */
   get open(): ReadonlyMap<string, Trouble> {
     return new Map(
       [...this.#entries].flatMap(([id, { wasListed, trouble }]) => (wasListed ? [[id, trouble] as const] : [])),

@@ -20,8 +20,8 @@ const TAKE_OVER_MS = 10_000
 const NO_VERDICT: ResponseVerdict = { failing: [], doubted: 0, isOldFailing: false, isAccepted: false }
 
 /**
- * Analyzes the HTTP error rates of rolling updates, and writes the verdicts into their update status. Sleeps while no
- * node reports and no verdict is open.
+ * Analyzes the HTTP error rates of rolling updates, and writes the verdicts into their update status. When no update
+ * needs monitoring, it sleeps until a node reports.
  */
 export class ErrorRateAnalyzer implements LeaderService {
   readonly #deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>
@@ -104,6 +104,7 @@ export class ErrorRateAnalyzer implements LeaderService {
     return view.list('service').filter(each => respondersOf(view, each, this.#routes).length > 0)
   }
 
+  /** Counts all slots of running updates as suspected (`doubted`), because a new leader has no response counts yet. */
   #suspectAll(tx: StoreTx): void {
     for (const service of this.#monitoredServices(tx)) {
       const { responses = NO_VERDICT, dirtySlotsTotal = 0 } = service.updateStatus ?? {}

@@ -1,6 +1,6 @@
 import { handleOf } from './node-internals.ts'
 
-/** A stream that can have its input read from a descriptor by another process. */
+/** A stream to another process, which can read its input directly from a file descriptor instead. */
 export interface DescriptorTaker {
   /**
    * Lets the other process read from `fd`, after all that the caller has written so far. Meanwhile the caller must
@@ -12,7 +12,11 @@ export interface DescriptorTaker {
 
 /** A stream whose output another process can write to a descriptor. */
 export interface OutputGiver {
-  /** @param passedOn resolves when all output of the stream so far is written; false if that is impossible */
+  /**
+   * Lets the other process write further output directly to `fd`.
+   * @param passedOn resolves to true once the caller has flushed all earlier output, or to false if its connection has
+   * ended
+   */
   giveOutput(fd: number, passedOn: () => Promise<boolean>): void
 }
 
@@ -31,7 +35,7 @@ export function descriptorOf(stream: object): number | undefined {
   return handle?.fd !== undefined && handle.fd >= 0 ? handle.fd : undefined
 }
 
-/** The rest of a request's body, for another process. */
+/** The unread rest of an HTTP request's body, which another process reads directly from the connection's descriptor. */
 export interface LentBody {
   readonly fd: number
   /** The part of the body that precedes what `fd` delivers. Together they are a chunked body (RFC 9112, 7.1). */

@@ -11,8 +11,7 @@ export function matching<T extends Identified>(ref: string, all: readonly T[]): 
 }
 
 /**
- * Resolves a reference among the matches of several sources: a name from one source wins over an id prefix from
- * another.
+ * Picks one of the objects that a reference matches: a full id wins over a name, and a name over an id prefix.
  * @throws `ambiguous-reference` (invalid-argument)
  */
 export function closestTo<T extends Identified>(what: string, ref: string, found: readonly T[]): T | undefined {

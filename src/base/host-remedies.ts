@@ -4,7 +4,7 @@ import { EXTRA_MODULES, installCommand, isAtLeast, PROGRAMS, type Family, type P
 /** A phrase that occurs in every message about an outdated program. */
 export const TOO_OLD = 'is too old for'
 
-/** Supported systems on which the family's usual command does not bring a usable program. */
+/** Supported distributions whose default repositories lack a required program, or have too old a version. */
 export type System = 'ubuntu-22.04' | 'rhel' | 'rhel-rebuild' | 'amazon-linux'
 
 const EPEL_RPM = 'https://dl.fedoraproject.org/pub/epel/epel-release-latest-$(rpm -E %rhel).noarch.rpm'
@@ -34,7 +34,7 @@ export function systemOf(osRelease: string): System | undefined {
   return words('ID_LIKE').includes('rhel') ? 'rhel-rebuild' : undefined
 }
 
-/** @param family undefined on a system with another package manager */
+/** @param family the host's package manager; undefined if it is neither apt nor dnf */
 export function installRemedy(name: ProgramName, family: Family | undefined, system?: System): string {
   const systemRemedy = system && REMEDIES[system][name]
   if (systemRemedy !== undefined) return systemRemedy

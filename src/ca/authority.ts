@@ -8,8 +8,8 @@ export interface Authority {
   /** The signing root. Its key is empty if only external authorities hold it. */
   readonly root: RootCaKeyPair
   /**
-   * Intermediate certificates, appended to each certificate for nodes that do not trust a new root yet; empty without
-   * one.
+   * The cross-signed certificate of the new root, appended to each certificate for nodes that do not trust that root
+   * yet. Empty outside a root rotation.
    */
   readonly chainPem: string
   /** The cluster's root, then its successor during a rotation. */

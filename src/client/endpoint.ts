@@ -14,7 +14,9 @@ export interface TcpEndpoint {
   readonly host: string
   readonly port: number
   readonly tls?: TlsMaterial
-  /** The bearer token for a manager's HTTPS gate. Empty during the token exchange. */
+  /**
+   * The bearer token for a manager's HTTPS gate. Empty for the request that exchanges a CI job's OIDC token for one.
+   */
   readonly token?: string
 }
 

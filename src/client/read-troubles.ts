@@ -3,7 +3,10 @@ import { versionNeeded } from '../api/swarm/capability.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { ApiClient } from './api-client.ts'
 
-/** @throws ShoalError `not-supported` for dockerd, and for versions without the list */
+/**
+ * Fetches the entries of `shoal status`.
+ * @throws ShoalError `not-supported` for dockerd, and for Shoal daemons that are too old
+ */
 export async function readTroubles(api: ApiClient): Promise<TroublesJson> {
   return api.get('/shoal/troubles').catch((error: unknown) => {
     if (!(error instanceof ShoalError) || error.kind !== 'not-found') throw error

@@ -47,7 +47,7 @@ export function hostVariable(environment: Environment): 'SHOAL_HOST' | 'DOCKER_H
   return (['SHOAL_HOST', 'DOCKER_HOST'] as const).find(name => variable(environment, name) !== undefined)
 }
 
-/** The default context's address, for messages. */
+/** The default context's address: from -H, else from the environment, else the default socket. */
 export function defaultHost({ environment, connection = {} }: ConnectionSettings): string {
   return connection.host ?? variable(environment, hostVariable(environment) ?? '') ?? DEFAULT_HOST
 }

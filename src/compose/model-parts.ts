@@ -4,6 +4,7 @@ export type Duration = number
 export type Size = number
 export type Texts = readonly string[]
 export type TextMap = Readonly<Record<string, string>>
+/** Values by name. */
 export type Named<T> = Readonly<Record<string, T>>
 
 /** A service's reference to a secret or config. */

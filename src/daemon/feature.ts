@@ -26,6 +26,7 @@ export interface FeatureDeps extends SharedServices {
   readonly diskState: () => DiskState | undefined
   readonly engine: LocalEngine
   readonly sockets: NetnsSockets
+  /** The daemon's configuration, which a reload can change. */
   readonly live: Pick<LiveConfig, 'current'>
   /** The origin of the dashboard that this daemon's gate serves; undefined if it has no gate. */
   readonly dashboardOrigin: () => string | undefined

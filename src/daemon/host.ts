@@ -36,6 +36,7 @@ const DATA_FORMAT = 1
 export interface Host extends HostDeps, SharedServices {
   /** The agent's store. */
   readonly kv: KvStore
+  /** Attaches standalone containers to the cluster's overlay networks. */
   readonly attachments: PlainAttachments
   readonly metrics: DaemonMetrics | undefined
   readonly selfCheck: SelfCheck
@@ -50,6 +51,7 @@ export async function openHost(
   given: Pick<Host, 'live' | 'logger' | 'own'>,
   apiSocket: () => ApiSocket | undefined,
 ): Promise<Host> {
+  // `live` is the reloadable configuration, and `own` registers a component for disposal at shutdown.
   const { live, logger, own } = given
   refuseUnfitSystem()
   const config = live.current

@@ -18,6 +18,7 @@ export interface Member {
   /** Undefined outside a cluster. */
   readonly agent: () => OwnAgent | undefined
   readonly backups: ScheduledBackups
+  /** Follows changes of this host's address, and looks for managers while the host is cut off. */
   readonly moves: AddressWatcher
   readonly diskPressureManager: DiskPressureControl
   /** Undefined while this host's disk has room. */

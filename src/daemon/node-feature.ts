@@ -43,6 +43,7 @@ export interface HostDeps {
   readonly random: Random
   readonly kernel: Kernel
   readonly sockets: NetnsSockets
+  /** The engine's id, not the node's. */
   readonly id: string
   readonly engine: LocalEngine
   readonly audit: AuditLog
@@ -115,6 +116,7 @@ export interface AgentHooks {
 
 /** Dependencies of the components that transfer data between nodes. */
 export interface TransferDeps extends AgentDeps {
+  /** The port on which other nodes fetch data from this one. */
   readonly port: NodePort
   /** Returns the agent, which is created after these components. */
   readonly agent: () => Agent

@@ -5,8 +5,8 @@ import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { DaemonFeature } from './feature.ts'
 
 /**
- * Wraps a feature that stores resources. The first resource of a cluster raises the version that its managers need,
- * and the response to that request gets a warning.
+ * Wraps a feature that stores its own objects (resources) in Raft. The first resource of a cluster raises the minimum
+ * version of its managers, so the response to that request warns that downgrades are now limited.
  */
 export function withDowngradeWarning(feature: DaemonFeature): DaemonFeature {
   return deps => {

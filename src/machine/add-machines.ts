@@ -28,7 +28,7 @@ export interface NewMachine {
   readonly host: SshHost
   /** Absent: a manager until the cluster has three. A member keeps its role. */
   readonly role?: Role | undefined
-  /** Set for a machine that a driver has created. */
+  /** The driver, options and price of a machine that a driver has created. */
   readonly origin?: Omit<MachineOrigin, 'SSH'> | undefined
   readonly privateAddress?: string | undefined
 }

@@ -10,8 +10,9 @@ import { resolveTarget } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 
-/** Node label with a `MachineOrigin` in JSON, and cluster label with the name of its context. */
+/** Node label with a `MachineOrigin` in JSON: the machine's SSH address and provider. */
 const ORIGIN_LABEL = 'shoal.machine'
+/** Cluster label with the name of the cluster's CLI context. */
 export const CLUSTER_NAME_LABEL = 'shoal.machine.cluster'
 export const DEFAULT_CLUSTER_NAME = 'swarm'
 /** Timeout for a node to start or catch up, long enough for a slow machine. */

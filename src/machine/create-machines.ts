@@ -23,6 +23,7 @@ export async function createMachines(
   return onAll(quoted, async ([order, { price, system }]) => {
     const { name } = order
     const before = known.find(name)
+    // A quote has a `system` (image and architecture) only if the machine does not exist yet.
     const isNew = system !== undefined
     const machine = await driver.create(order, signal).catch((error: unknown) => {
       throw machineProblem(`${name}: ${messageOf(error)}`)
@@ -68,6 +69,7 @@ export function targetOf({ address = '', sshUser }: ProvidedMachine): SshTarget 
 export async function awaitBoot(target: SshTarget, logins: Logins, deps: MachineDeps): Promise<SshHost> {
   const outcome = await waitFor(`SSH on ${target.host}`, BOOT_LIMIT_MS, deps, async () => {
     try {
+      // `isNew` accepts an unknown host key; `isBatch` disables password prompts.
       return await logins.open(target, { isNew: true, isBatch: true })
     } catch (error) {
       if (hasCode(error, 'program-missing') || error instanceof HostKeyChangedError) return error as Error

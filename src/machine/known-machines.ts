@@ -74,7 +74,7 @@ export class KnownMachines {
   }
 
   /**
-   * Whether saving would replace a context that is not this machine's or cluster's.
+   * Whether a context that is not of this kind has the name, so that saving would overwrite it.
    * @throws ShoalError `bad-context-name`
    */
   isTaken(name: string, kind: 'ShoalMachine' | 'ShoalCluster'): boolean {

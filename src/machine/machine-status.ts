@@ -15,6 +15,7 @@ export interface MachineStatus {
   /** `leader`, `manager`, `worker`, or the state of its membership. */
   readonly Role: string
   readonly Version: string
+  /** How far the host's clock is ahead of this computer's, such as `+12 ms`. */
   readonly Clock: string
   readonly Error: string
 }

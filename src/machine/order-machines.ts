@@ -56,6 +56,7 @@ export async function orderMachines(
     for (const text of [`${description}${price === undefined ? '' : `, ${price}`}`, ...warnings])
       deps.report(name, 'order', text)
   if (warning !== undefined) deps.report(names[0] ?? '', 'order', warning)
+  // A quote has a `system` (image and architecture) only if the machine does not exist yet.
   const systems = quotes.flatMap(({ system }) => system ?? [])
   // Check the cluster only if all machines are new: existing ones may be its managers, and may be stopped.
   if (systems.length === names.length) await checkCluster(names, request.role, request, deps)

@@ -106,7 +106,7 @@ async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMa
     })
 }
 
-/** @param members the nodes to drain; empty if the whole cluster is removed */
+/** @param nodesToDrain empty if the whole cluster is removed */
 async function removeAll(
   leaving: readonly KnownMachine[],
   members: readonly Node[],

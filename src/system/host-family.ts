@@ -11,7 +11,7 @@ export function hostFamily(): Family | undefined {
   return existsSync('/usr/bin/dnf') ? 'dnf' : undefined
 }
 
-/** Undefined unless this host's system has remedies of its own. */
+/** This host's distribution, if it needs special advice for installing programs; otherwise undefined. */
 export function hostSystem(): System | undefined {
   return systemOf(osRelease())
 }

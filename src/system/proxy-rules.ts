@@ -6,6 +6,7 @@ import { abortable } from '../base/async/abort.ts'
 export interface Proxies {
   readonly http?: string | undefined
   readonly https?: string | undefined
+  /** The exceptions, as in NO_PROXY. */
   readonly none?: string | undefined
 }
 

@@ -15,6 +15,7 @@ export async function takeFromCache(
   text: StepText,
   cache: BuildCache,
 ): Promise<{ readonly stage: Stage; readonly isFound: boolean }> {
+  // `isFresh`: an earlier step of this stage missed the cache, so later ones are not looked up.
   if (stage.isFresh) return { stage, isFound: false }
   const found = await cache.find({ parent: stage.imageId, stage: configOf(after), ...text })
   return found === undefined

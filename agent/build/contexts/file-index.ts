@@ -36,6 +36,7 @@ export class FileIndex implements KnownFiles {
 
   *#walk(top: IndexedFile, at: number): Iterable<IndexedFile> {
     yield top
+    // Only a directory has an empty `content`; other entries have a digest, a link target or a device number.
     if (top.content !== '') return
     for (const file of this.#list.files(at)) {
       if (isBelow(file.stat.path, top.path)) yield indexed(file)

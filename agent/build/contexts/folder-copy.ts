@@ -15,7 +15,7 @@ import { RecordFile } from './record-file.ts'
 export interface CopyState {
   /** The total size of the copy's files. */
   readonly bytes: number
-  /** The shards in which to request the next listing. */
+  /** Groups of directories that the client is asked to list in parallel next time; empty for a single listing. */
   readonly shards: Shards
   /** The digest of the client's listing that this copy matches exactly; '' for none. */
   readonly listing: string

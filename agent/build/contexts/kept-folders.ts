@@ -125,7 +125,7 @@ export class KeptFolders implements ClientFolders {
       if (canAdd) this.#records.set(id, metadata)
       return { id, facts: metadata, isNew: true, isKept: canAdd }
     }
-    // Shards are only right for the selection that they were made for.
+    // Shards (groups of directories that are listed in parallel) are only valid for the selection they were made for.
     const resetForNewSelection = { shards: [], former: [...known.former, known.selection].slice(-METADATA_LIST_MAX) }
     const metadata = {
       ...known,
@@ -177,7 +177,7 @@ export class KeptFolders implements ClientFolders {
   }
 }
 
-/** What a kept copy of a folder was used for. Selections are digests. */
+/** What a kept copy was used for. A selection is a digest of the paths and patterns that a build requested. */
 interface CopyUse {
   readonly selection: string
   /** Selections that this copy served earlier. */

@@ -28,7 +28,7 @@ export interface ChangedFile extends ListedFile {
   readonly at: number
 }
 
-/** File contents to request from the client. */
+/** File contents to request from the client. `part` says which of the parallel transfers listed the file. */
 export interface Fetch extends Pick<OfferedFile, 'part' | 'id'> {
   readonly size: number
 }
@@ -43,6 +43,7 @@ interface Ancestor {
  * then writes.
  */
 export class ListChanges implements Disposable {
+  /** The copy's file list after the update. */
   readonly after: FileList
   /** Sum of the sizes of the files. */
   bytes = 0

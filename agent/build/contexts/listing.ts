@@ -32,7 +32,10 @@ interface MergeCursor {
   readonly rest: Iterator<OfferedFile, undefined>
 }
 
-/** A client's file listing for one build, spooled to disk: one part for each shard, and one for the other files. */
+/**
+ * A client's file listing for one build, spooled to disk. It arrives in parallel parts: one for each shard (a group of
+ * directories), and one for the other files.
+ */
 export class Listing implements Disposable {
   readonly #parts: readonly Part[]
   #files = 0

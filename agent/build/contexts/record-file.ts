@@ -30,7 +30,7 @@ export class RecordFile implements Disposable {
     this.#onWritten = onWritten
   }
 
-  /** Opens a file that keepAs() saved. */
+  /** Opens a file that was saved earlier. Dispose does not remove it. */
   static open(path: string): RecordFile {
     const file = new RecordFile(path)
     file.#isKept = true

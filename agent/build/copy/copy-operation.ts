@@ -21,6 +21,7 @@ export function copyOperation(written: CopyInstruction, scope: Scope): Operation
   const copy = expanded(written, scope)
   const { kind, from, chown, chmod, exclude, parents } = copy
   const mode = chmod === undefined ? undefined : parseFileMode(chmod)
+  // Called only to validate the patterns.
   copyFilter(exclude)
   checkRemote(copy)
   const paths = copy.sources.filter(source => !isRemote(source))
@@ -41,13 +42,16 @@ export function copyOperation(written: CopyInstruction, scope: Scope): Operation
       try {
         const sources = await sourcesOf(copy, destination, tree, session, each => held.push(each))
         const checksum = checksumOfAll(sources, copy)
-        // No file sharing with --link: its layer may be stacked on any other, even one that has the same files.
+        // `shares` is the tree whose large files may be hard-linked instead of copied. None with --link: its layer may
+        // be stacked on any other, even one that has the same files.
         const plan = { copy, sources, destination, mode, shares: isLinked ? undefined : tree }
         const createdByWords = [kind.toUpperCase(), ...flagsOf(copy), checksum, 'in', `${copy.destination} `]
         return {
+          // The inputs of the cache key.
           facts: [kind, checksum, paths, destination, chown, chmod, exclude, parents, isLinked],
           isLinked,
           createdBy: [...shellOf(stage.config), '#(nop)', ...createdByWords].join(' '),
+          // `createdBy` identifies the step, so an image's history can serve as its cache.
           isToldByHistory: true,
           run: ({ layers }) => copyStep(plan, layers, session),
           [Symbol.asyncDispose]: release,

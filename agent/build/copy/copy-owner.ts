@@ -11,7 +11,8 @@ export const ROOT: Owner = { uid: 0, gid: 0 }
 
 /**
  * Resolves "user" or "user:group" (names or numbers) with the image's /etc/passwd and /etc/group. A uid alone is also
- * the gid; a name alone gets its primary group. An unknown user is root, and an unknown group is ignored.
+ * the gid; a name alone gets its primary group. An unknown user is root, and an unknown group is ignored. With
+ * `copiesAsRoot` (the classic builder), the group defaults to the one named like the user.
  * @throws `unknown-owner` for unknown names if `copiesAsRoot` is set
  */
 export function ownerOf(text: string, root: string, { copiesAsRoot }: Pick<Dialect, 'copiesAsRoot'>): Owner {

@@ -57,4 +57,5 @@ export function safeName(path: string): string {
   return /^\.{0,2}$|\0/.test(name) ? UNNAMED : name
 }
 
+/** The file name for a source whose path gives no usable one. */
 export const UNNAMED = '__unnamed__'

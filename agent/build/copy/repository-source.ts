@@ -26,7 +26,8 @@ export async function repositorySource(address: GitAddress, copy: Copy, session:
     copy.exclude,
     keepsGitDir && [remote, ref],
   ]
-  // The contents of .git differ from one checkout to the next.
+  // Key by the contents of the files only if they are already fetched and exclude .git, which differs between
+  // checkouts.
   const facts = eagerCheckout === undefined || keepsGitDir ? byCommit : await checksumOf(eagerCheckout.item, session)
   return {
     checksum: sha256Hex(JSON.stringify(['git', facts])),

@@ -38,9 +38,11 @@ export function workdirOperation(
     history: `WORKDIR ${path}`,
     inputs: [],
     prepare: async session => ({
+      // The inputs of the cache key.
       facts: ['workdir', workdir],
       isLinked: false,
       createdBy: [...shellOf(config), '#(nop)', `WORKDIR ${path}`].join(' '),
+      // `createdBy` identifies the step, so an image's history can serve as its cache.
       isToldByHistory: true,
       run: async ({ layers }) => (path === '/' ? undefined : makeWorkdir(workdir, layers, session)),
       [Symbol.asyncDispose]: async () => undefined,

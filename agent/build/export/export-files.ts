@@ -72,6 +72,7 @@ async function addProvenance(
     if (file.type !== 'file') continue
     const hash = createSha256()
     for await (const data of contentsOf(file)) hash.update(data)
+    // A hard link has the digest of `firstName`, the name under which its file was first listed.
     digests.set(file.name, digests.get(file.firstName ?? '') ?? `sha256:${hash.digest('hex')}`)
   }
   const subjects = [...digests].map(([path, digest]) => ({ name: path, digest }))

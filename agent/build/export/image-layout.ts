@@ -113,6 +113,7 @@ function attest(
   }))
   const statement = jsonDocument(provenance.statementOf(image.platform, subjects), STATEMENT)
   const rootfs = { type: 'layers', diff_ids: [statement.descriptor.digest] }
+  // `hasArtifacts` (oci-artifact=true): the attestation is written as an OCI artifact instead of an image.
   const config = hasArtifacts
     ? jsonDocument({}, 'application/vnd.oci.empty.v1+json')
     : jsonDocument({ ...UNKNOWN_PLATFORM, config: {}, rootfs }, MEDIA.ociConfig)

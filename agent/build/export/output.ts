@@ -57,7 +57,7 @@ export interface ArchiveOutput extends ImageFormat {
 
 export interface FilesOutput extends OutputBase {
   readonly kind: 'folder' | 'tar'
-  /** Each platform gets a folder of its own. Undefined: if there are several. */
+  /** Each platform gets a folder of its own. Undefined: only if the build's result is multi-platform. */
   readonly isSplit: boolean | undefined
   /** The client removes other files from its folder. */
   readonly deletesOtherFiles: boolean

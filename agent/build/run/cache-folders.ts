@@ -35,7 +35,7 @@ export interface CacheFolder {
   facts: CacheMetadata
   /** How many steps have the folder mounted. */
   users: number
-  /** Whether the current user has exclusive access. */
+  /** Whether the step that has the folder mounted has exclusive access. */
   isExclusive: boolean
   /** The folder is offered to no new step, and is deleted when its last user leaves. */
   isDiscarded: boolean

@@ -60,6 +60,7 @@ export class ClientMounts {
   }
 
   async #setOwnerAndMode(path: string, owner: FileOwner): Promise<void> {
+    // `mapped` is set if user namespaces are remapped, so the owner's ids must be translated to the host's.
     const { mapped } = this.#session.parts
     const { uid, gid } = mapped === undefined ? owner : toHost(mapped.ids, owner)
     await chown(path, uid, gid)
@@ -68,6 +69,7 @@ export class ClientMounts {
 
   async #mountFolder(): Promise<string> {
     const { parts, token, next } = this.#session
+    // `token` is the build's name prefix, and next() a counter within the build.
     const folder = join(parts.root, 'secrets', `${token}-${next()}`)
     await mkdir(folder, { recursive: true, mode: 0o700 })
     this.#cleanups.defer(() => rm(folder, { recursive: true, force: true }))

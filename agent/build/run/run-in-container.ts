@@ -59,6 +59,7 @@ function containerRequest(
 ): CreateContainerRequest {
   const secrets = new Set(mounts.secretEnv.map(nameOf))
   return {
+    // `token` is the build's name prefix, and next() a counter within the build.
     name: `${session.token}-${session.next()}`,
     ...(below.imageId === '' ? { layers: below.layers } : {}),
     secretEnv: mounts.secretEnv,

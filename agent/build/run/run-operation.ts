@@ -36,6 +36,7 @@ export function runOperation(instruction: RunInstruction, scope: Scope): Operati
         facts: ['run', ...runKeyInputs(plan, checksums), devices, volumes, architecture],
         isLinked: false,
         createdBy: plan.createdBy,
+        // An image's history can serve as the step's cache, unless the step depends on mounted files or devices.
         isToldByHistory: sourceMounts.length + plan.devices.length === 0,
         run: async (below, onMessage) => {
           await checkRunnable(architecture, parts.architecture)

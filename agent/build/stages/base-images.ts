@@ -35,6 +35,8 @@ export class BaseImages implements AsyncDisposable {
     const { parts, request } = this.#session
     const step = this.#steps.begin(`[internal] load metadata for ${given}`)
     try {
+      // The source policy is not asked about an image that a named context provides by id, such as another build's
+      // result.
       const isBuilt = [...(request.contexts?.values() ?? [])].some(each => 'imageId' in each && each.imageId === given)
       const name = isBuilt ? given : ((await request.policy?.image(given, platform)) ?? given)
       const messages = baseImage((await request.findImage?.(name, platform)) ?? name, platform, this.#session)

@@ -104,10 +104,12 @@ export class StageRunner implements AsyncDisposable {
   ): Promise<StepResult & { readonly key: string }> {
     const { session, solver } = this.#deps
     const { signal, request } = session
+    // `exchange` imports steps from --cache-from, and collects them for --cache-to.
     const { exchange } = request
     const stageSession = { ...session, request: { ...request, noCache: stage.noCache } }
     await using prepared = await operation.prepare(stageSession, from => this.#sourceFiles(sources.get(from)))
-    // Another stage's files may differ between runs, so leave them out: that stage records its own inputs.
+    // Record the step as an input of the build. Leave out its cache key inputs (`facts`) if it reads only stages or
+    // images: a stage's files may differ between runs, and it records its own inputs.
     const readsStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
     request.noteInput?.([stage.label, instruction.line, operation.history, readsStages ? [] : prepared.facts])
     const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below

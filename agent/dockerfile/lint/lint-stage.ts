@@ -118,6 +118,7 @@ class StageWalk {
   #apply(instruction: Instruction, variables: Variables, node: DockerfileNode, report: Report): void {
     const { escape, checkMount } = this.#lint
     const expand = (word: string): string => expandWord(word, variables, escape)
+    // Count the instruction against the limit on work for one Dockerfile. STEPS holds costs, not build steps.
     this.#args.budget.work(node.text.length * STEPS.character)
     let history = ''
     switch (instruction.kind) {

@@ -123,8 +123,9 @@ export class FileTrees {
   }
 
   /**
-   * Unpacks a layer into an empty directory, in the format of overlayfs.
-   * @param kept where its tar is kept; by default it is not
+   * Unpacks a layer into the empty directory `contents`, in the format of overlayfs. A FollowedTar is a file that may
+   * still grow.
+   * @param options `kept` is where the tar is saved; by default it is not
    * @throws `malformed-image`, `disk-full`
    */
   async unpackLayer(

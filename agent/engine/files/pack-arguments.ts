@@ -72,7 +72,10 @@ export function graftArguments(start: string, { destination, source, owner, mode
   ]
 }
 
-/** See KIND in agent/trees/unpack.c. */
+/**
+ * `layer` is unpacked into an empty directory, in overlayfs's format. With `layer-in-place` the directory has the files
+ * already. With `layer-of-files`, names that begin with .wh. are not whiteouts.
+ */
 export type LayerKind = 'layer' | 'layer-in-place' | 'layer-of-files'
 
 /** Where a layer's tar is saved: as parts to reassemble it from, or whole if those do not suffice (parts.c). */

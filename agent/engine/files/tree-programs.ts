@@ -13,11 +13,14 @@ export interface UnpackReport {
   readonly fileBytes: number
 }
 
-/** A tar in a file that may still grow; agent/trees/follow.c explains the fields. */
+/** A tar in a file that may still grow, read by agent/trees/follow.c. */
 export interface FollowedTar {
   readonly fd: number
+  /** A line with the file's new length whenever it has grown. Ends when the file is complete. */
   readonly lengths: Readable
+  /** The program that decompresses the file; '' for a plain tar. */
   readonly tool: string
+  /** The decompressed tar may have this many bytes, or `ratioMax` times the file's length so far. */
   readonly bytesFree: number
   readonly ratioMax: number
   readonly onRead: (bytes: number) => void

@@ -11,6 +11,7 @@ export interface ImageCleanerDeps {
 }
 
 export interface CleanupCriteria {
+  /** Which images to remove: those that were pulled for tasks, or the build cache. */
   readonly kind: Exclude<MarkKind, 'built'>
   /** Images that were used at or after this time are kept. */
   readonly unusedSinceMs: number
@@ -42,7 +43,7 @@ export class ImageCleaner {
     const marked = store.all().filter(({ id }) => store.marks.get(id)?.kind === criteria.kind)
     for (const first of marked.sort((a, b) => usedMs(a) - usedMs(b))) {
       const cutoffMs = usedMs(first)
-      // Also retry the image's parent steps, which were skipped earlier because it still depended on them.
+      // Also retry the image's chain of parent images, which were skipped earlier because it still depended on them.
       for (const image of store.familyOf(first)) {
         const cleaned = usedMs(image) <= cutoffMs ? await this.#remove(image, isRemovable) : undefined
         if (cleaned === undefined) break

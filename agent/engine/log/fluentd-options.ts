@@ -25,6 +25,7 @@ export interface FluentdPlan {
   /** Timeout for acknowledgements; 0 for none. */
   readonly readTimeoutMs: number
   readonly writeTimeoutMs: number
+  /** The backoff between retries. */
   readonly pace: RetryPace
 }
 

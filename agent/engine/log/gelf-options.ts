@@ -15,6 +15,7 @@ export interface GelfPlan {
   readonly level: number
   /** Additional fields of each message; their names begin with "_". */
   readonly fields: Readonly<Record<string, string>>
+  /** The backoff between retries. */
   readonly pace: RetryPace
 }
 

@@ -44,6 +44,7 @@ interface OtlpResponse {
 
 /** Reads the plan's files, but connects only with the first lines. @throws `invalid-log-option` */
 export async function openOtlp(plan: OtlpPlan, deps: OtlpDeps): Promise<BatchSink> {
+  // Called only to fail early on unreadable or invalid headers.
   headersOf(plan, deps)
   const tls = plan.url.startsWith('https:') ? await tlsOptions(plan.tls) : {}
   const agent = await agentFor(new URL(plan.url), deps.proxies ?? {}, { keepAlive: true, ...tls })

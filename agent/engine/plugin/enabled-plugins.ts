@@ -9,7 +9,7 @@ import type { PluginSupervisor } from './plugin-supervisor.ts'
 export interface EnabledPlugin {
   /** With a tag, such as "vieux/sshfs:latest". */
   readonly name: string
-  /** Changes with an upgrade or a new setting. */
+  /** An opaque value, not a release number, that changes with an upgrade or a new setting. */
   readonly version: string
   /** Path on the host. */
   readonly socketPath: string

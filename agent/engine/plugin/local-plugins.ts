@@ -111,6 +111,7 @@ export class LocalPlugins implements AsyncDisposable {
         if (record.enabled) throw enabledError(record, 'plugin must be disabled before upgrading: ')
         await using staging = await this.#store.stage()
         const version = await this.#fetch(request, staging, progress, stop)
+        // `assignments` are the values from `plugin set`. Keep those that the new version accepts.
         const assignments = stillSettable(version.config, record.assignments)
         await this.#store.install({ ...record, ...version, assignments }, staging)
       }),

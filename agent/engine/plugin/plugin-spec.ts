@@ -15,6 +15,7 @@ export interface PluginPaths {
   readonly rootfs: string
   readonly sockets: string
   readonly propagatedMount: string
+  /** The folder that is mounted in place of dockerd's /var/lib/docker/plugins. */
   readonly state: string
   readonly cgroupPath: string
 }
@@ -60,6 +61,7 @@ export function pluginSpec(record: PluginRecord, paths: PluginPaths, kernel: Ker
     appArmor: '',
     writableCgroups: undefined,
     mounts,
+    // For the network, PID and IPC namespaces, undefined means the host's and '' a new one.
     netnsPath: config.Network.Type === 'host' ? undefined : '',
     userns: undefined,
     pidNamespace: config.PidHost ? undefined : '',

@@ -22,6 +22,7 @@ export interface PluginRecord {
   /** Name of the folder with this version's files, so that an upgrade takes effect with one write. */
   readonly content: string
   readonly config: PluginConfig
+  /** The values that the user has set with `plugin set`. */
   readonly assignments: readonly Assignment[]
 }
 

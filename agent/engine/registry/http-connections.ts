@@ -27,6 +27,7 @@ export interface ConnectionOptions {
   readonly proxies?: RegistryConfig['proxies']
   /** Idle timeout during a transfer. */
   readonly silenceTimeoutMs?: number
+  /** Called with a server's host, port and addresses before connecting; throws to forbid the connection. */
   readonly checkTarget?: CheckTarget | undefined
 }
 
@@ -174,7 +175,10 @@ export async function discard(reply: HttpReply): Promise<void> {
   await reply.body.dump({ limit: SMALL_BODY_BYTES_MAX })
 }
 
-/** Reads at most `maxBytes` of a body. @throws RegistryUnreachable when the connection breaks */
+/**
+ * Reads a whole body.
+ * @throws RegistryRefusal if it exceeds `maxBytes`, RegistryUnreachable when the connection breaks
+ */
 export async function readBody(reply: HttpReply, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = []
   let bytes = 0

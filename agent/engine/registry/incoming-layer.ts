@@ -84,6 +84,7 @@ export class IncomingLayer implements AsyncDisposable {
       return await limiter.run(async () => {
         signal.throwIfAborted()
         if (await this.#isStored()) return undefined
+        // `isKept`: the store saves the blob's file as it is, besides the unpacked files.
         const options = { isKept: this.#blob !== undefined, onRead: this.#onRead, signal }
         return this.#deps.store.layers.unpackGrowing(this.#file, options)
       })

@@ -96,7 +96,9 @@ export class Repositories {
     return this.#options.registries.config.proxies
   }
 
-  /** As Registries.connections(). */
+  /**
+   * An HTTP client for servers other than registries, with the daemon's proxies and the host's certificate authorities.
+   */
   connections(silenceTimeoutMs: number): Promise<HttpConnections> {
     return this.#options.registries.connections(silenceTimeoutMs)
   }

@@ -6,7 +6,7 @@ export interface FilterInstruction {
   readonly k: number
 }
 
-/** The opcodes in libseccomp's filters. */
+/** The opcodes in libseccomp's filters. `more` is BPF_JGT, `anyBit` is BPF_JSET, and `end` is BPF_RET. */
 export const OP = { load: 0x20, jump: 0x05, equal: 0x15, more: 0x25, atLeast: 0x35, anyBit: 0x45, and: 0x54, end: 0x06 }
 /** Offsets in struct seccomp_data. */
 export const DATA = { call: 0, architecture: 4 }

@@ -28,7 +28,7 @@ interface CustomProfile extends PlainFields {
   readonly syscalls?: readonly CustomRule[] | null
 }
 
-/** The host's properties that a profile's conditions refer to. */
+/** What a profile's conditions refer to: the container's capabilities, and the host's architecture and kernel. */
 export interface SeccompHost {
   readonly capabilities: readonly string[]
   /** "amd64", "arm64" */

@@ -141,6 +141,7 @@ export class StepLimits {
     const bytes = this.#wantedBytes()
     if (bytes === this.#memoryBytes) return
     const unlimited = cgroups.version === 1 ? '-1' : 'max'
+    // This write runs on another thread, because the kernel frees memory before it accepts a lower limit.
     await cgroups.writeSlowly(cgroup, 'memory', MEMORY_FILES[cgroups.version].limit, String(bytes || unlimited))
     this.#memoryBytes = bytes
   }

@@ -68,7 +68,10 @@ export class KeptVolumes {
     await this.#options.remove(name, containerIds)
   }
 
-  /** Renames a folder into the new volume `NAME.SUFFIX`, which is deleted after a week unless it is kept for good. */
+  /**
+   * Moves the folder `data` into the new volume `NAME.SUFFIX`, which is deleted after a week, or never with
+   * `isForGood`.
+   */
   async setAside(aside: Readonly<{ name: string; suffix: string; data: string; isForGood: boolean }>): Promise<void> {
     const { root, files, index, create, events, clock, logger } = this.#options
     const first = `${aside.name.slice(0, BASE_LENGTH_MAX)}.${aside.suffix}`

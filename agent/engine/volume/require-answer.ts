@@ -11,6 +11,7 @@ export type ProbedMounts = Pick<KernelMounts, 'hasServers' | 'probe'>
  * @throws ShoalError `mount-hung` (unavailable)
  */
 export async function requireAnswer(mounts: ProbedMounts, path: string): Promise<void> {
+  // Skip the probe if no NFS, SMB, FUSE or similar file system is mounted.
   if (!mounts.hasServers()) return
   await mounts.probe(path, PROBE_TIMEOUT_MS).catch((cause: unknown) => {
     if (((cause as Error).cause as { readonly code?: string } | undefined)?.code !== 'TIMEOUT') return

@@ -13,7 +13,10 @@ const INFO_BYTES = 84
 const HEAD_BYTES = 40
 const INTERFACE_BYTES = 16
 
-/** Field offsets in struct ipt_entry and struct ip6t_entry. Inversion flags follow `flags`. */
+/**
+ * By IP version: the socket's family and option level, the file that lists table names, and the field offsets and size
+ * (`bytes`) of struct ipt_entry or ip6t_entry. Inversion flags follow `flags`.
+ */
 const LAYOUTS = {
   4: { family: 2, level: 0, names: '/proc/net/ip_tables_names', interfaces: 16, flags: 82, target: 88, bytes: 112 },
   6: {

@@ -53,7 +53,10 @@ export function withOverlayOptions(
   }
 }
 
-/** Some kernels enable REFERENCES by default. Directories written with them must always be mounted with them. */
+/**
+ * The mount options that turn off REFERENCES, which some kernels enable by default; also marks the upper directory
+ * COMPLETE. Returns none if a layer may have been written with them, since it then needs them.
+ */
 function referencesOff(
   { lower, upper }: OverlayMount,
   attributes: Pick<KernelMounts, 'attribute' | 'setAttribute'>,

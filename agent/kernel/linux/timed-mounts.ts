@@ -39,6 +39,7 @@ export class TimedMounts {
   }
 
   async #call(timeoutMs: number, args: readonly string[], input?: string): Promise<CallResult> {
+    // HOLDER is the path of the program shoal-monitor.
     const argv = [HOLDER, '--mount', String(Math.ceil(timeoutMs / 1000)), ...args]
     const running = this.#processes.run(argv, input === undefined ? {} : { input: Readable.from([Buffer.from(input)]) })
     let timer: NodeJS.Timeout | undefined

@@ -141,6 +141,7 @@ function clusterRules(
   )
   const ip = ipKeyword(family)
   return {
+    // JOINING_MARK exempts the port probes of a host that is about to join.
     incoming: ports.map(port => `${port} meta mark != ${JOINING_MARK} drop`),
     outgoing: ports.map(port => `${port} iifname @bridges ${ip} saddr != @nodes drop`),
   }

@@ -21,8 +21,8 @@ export class HostForwarding {
   readonly #records: Map<string, ForwardingRecord>
 
   /**
-   * @param options.isAllowed false: the host's setting is not changed
-   * @param options.isClosing false: the host may become a router
+   * @param options.isAllowed whether the daemon may change the forwarding sysctls
+   * @param options.isClosing whether forwarding that the daemon enables is restricted to containers' packets
    */
   constructor(
     kernel: NetworkKernel,

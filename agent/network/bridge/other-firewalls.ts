@@ -25,7 +25,7 @@ export class OtherFirewalls {
   readonly #kernel: NetworkKernel
   readonly #logger: Logger
   readonly #families: readonly Family[]
-  /** Tables that contain OWN_CHAIN. */
+  /** Tables that contain OWN_CHAIN, the chain that Shoal adds to accept its bridges' packets. */
   #patchedTables: readonly ForwardTable[] = []
   /** Tables that need OWN_CHAIN but could not be changed. */
   #blockingTables: readonly ForwardTable[] = []

@@ -43,7 +43,10 @@ export class ContainerResolvers implements AsyncDisposable {
     for (const { networkId } of endpoints) this.#names.invalidate(networkId)
   }
 
-  /** Whether the container is on a network whose members have names. */
+  /**
+   * Whether the container is on a network whose members have DNS names: any but the default bridge and the hidden
+   * gateway bridge.
+   */
   hasNames(record: SandboxRecord): boolean {
     return record.endpoints.some(endpoint => !endpoint.isHidden && endpoint.networkName !== 'bridge')
   }

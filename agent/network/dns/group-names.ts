@@ -51,6 +51,7 @@ export class GroupNames {
     const bare = name.startsWith(ALL_TASKS) ? name.slice(ALL_TASKS.length) : name
     const own = (this.#groups.get(client.group ?? '') ?? []).filter(service => isCalled(service, bare))
     if (own.some(service => lower(service.nameInGroup) === bare)) return addressesOf(own, name !== bare)
+    // A client without names belongs to a removed service.
     if (own.length === 0 && client.names.length > 0) return undefined
     const inOtherGroups = this.#table.services.filter(
       service => service.group !== client.group && lower(service.nameInGroup) === bare && lower(service.name) !== bare,

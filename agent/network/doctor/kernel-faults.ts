@@ -23,9 +23,11 @@ export async function containerFaults(
   },
 ): Promise<readonly NetworkFault[]> {
   const { network, container, endpoint, state, rules } = subject
+  // `resolver` and `replies` are the container's expected nftables rules, for DNS and for routing mesh replies.
   const { netns, resolver, replies } = state
   if (!kernel.netns.exists(netns)) return []
   const Network = network.table.name
+  // The link operations that connect the container: `here` in the network's namespace, `inside` in the container's.
   const { here, inside } = network.plugged(netns, endpoint)
   const differences = [...linkDifferences(kernel, network.sandboxPath, here), ...linkDifferences(kernel, netns, inside)]
   const [firstDifference] = differences
@@ -38,6 +40,7 @@ export async function containerFaults(
         `the container ${container.name} is not connected: ` +
         `${describe(firstDifference.operation)} is ${firstDifference.found}`,
       Remedy: 'restart the container, or let its service replace it (docker service update --force)',
+      // The addresses that this fault makes unreachable; `*` would mean all.
       Explains: addressesIn(endpoint),
     })
   const isChanged = async (wanted: string | undefined): Promise<boolean> =>

@@ -66,6 +66,7 @@ export class NetworkExaminer {
     signal: AbortSignal,
   ): Promise<NetworkExamination> {
     const { clock } = this.#deps
+    // The requested networks that this node has, each with its part of the request (`wish`).
     const known = Networks.flatMap(requested => {
       const network = this.#deps.overlays.get(requested.ID ?? '')
       return network === undefined ? [] : [{ wish: requested, network }]
@@ -181,6 +182,7 @@ export class NetworkExaminer {
       if (attempts === NAME_ATTEMPTS) return faults
       faults = await nameFaults(this.#deps, network, container, state)
       if (faults.length === 0) return []
+      // Wait for any change in progress before retrying.
       await withLock(async () => {})
     }
   }

@@ -36,6 +36,7 @@ export function linkFaults(table: OverlayTable, differences: readonly LinkDiffer
         Network: table.name,
         Problem: `the network is not whole here: ${broken.join(', ')}`,
         Remedy: RESTART_REMEDY,
+        // `Explains` lists the addresses that a fault makes unreachable; `*` means all.
         ...(cutsOffAllNodes ? { Explains: ['*'] } : {}),
       },
     ]

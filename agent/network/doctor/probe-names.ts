@@ -59,6 +59,7 @@ async function queryResolver(
       socket.close()
       resolve(answer)
     }
+    // This timeout does not count time during which the process was stalled.
     const timer = afterRunning(clock, QUERY_TIMEOUT_MS, () => done(undefined), USUAL_MS)
     socket.once('error', () => done(undefined))
     socket.once('message', bytes => done(addressesIn(bytes)))

@@ -39,6 +39,7 @@ function answerOf(socket: Socket, clock: Clock): Promise<PortAnswer> {
       socket.destroy()
       resolve(answer)
     }
+    // This timeout does not count time during which the process was stalled.
     const timer = afterRunning(clock, CONNECT_TIMEOUT_MS, () => done('silent'))
     socket.once('connect', () => done('open'))
     socket.on('error', error => done((error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? 'refused' : 'silent'))

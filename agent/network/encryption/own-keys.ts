@@ -31,9 +31,10 @@ export function firstKeys(random: Random, nowMs: number): OwnKeys {
 }
 
 /**
- * Rotates the keys. The first host whose key expires starts the next generation, and the others follow when they see
- * it.
+ * Rotates the keys if that is due. The first host whose key expires starts the next generation, and the others follow
+ * when they see it.
  * @param seen newest generation among the other hosts
+ * @param renewBeforeMs the managers' rotation request: keys created before this time must be replaced
  */
 export function renewKeys(
   ownKeys: OwnKeys,

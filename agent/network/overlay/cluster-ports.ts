@@ -5,8 +5,9 @@ import { KEY_PORTS } from '../encryption/own-keys.ts'
 import { vxlanPortOf } from './overlay-links.ts'
 
 /**
- * The ports to close to hosts outside the cluster (D-775); undefined if the cluster leaves them open. Tunnel peers are
- * listed in their networks' tables. Any node may use the node port, and only the ingress network lists all nodes.
+ * The ports to close to hosts outside the cluster (D-775): those of VXLAN, WireGuard (KEY_PORTS) and data transfers
+ * between nodes (NODE_PORT). Undefined if the cluster leaves them open. Tunnel peers are listed in their networks'
+ * tables. Any node may use NODE_PORT, and only the ingress network lists all nodes.
  */
 export function clusterPorts(tables: readonly OverlayTable[]): ClusterPorts | undefined {
   if (!tables.some(({ closesPorts }) => closesPorts === true)) return undefined

@@ -3,8 +3,9 @@ import { familyOf } from '../../../src/base/ip-address.ts'
 import { isolationOf } from './isolation.ts'
 
 /**
- * Static rules of an isolated network. They run before a backend is chosen, so that a virtual IP refuses a client by
- * its own address. The receiver's host checks again.
+ * Static rules of an isolated network. `numbers` maps each container's address to a packet mark, and `reachable` has
+ * the allowed pairs of destination and mark. The rules run before a backend is chosen, so that a connection to a
+ * virtual IP is checked against that IP. The receiver's host checks again.
  * @param hostAddress this host's address on the network
  */
 export function isolationChain(table: OverlayTable, hostAddress: string): string {

@@ -39,7 +39,10 @@ export function assignmentDigest({ task, secret, config, network }: Assignment):
   )
 }
 
-/** On the leader: reduces a complete set to what the node lacks. */
+/**
+ * On the leader: reduces a complete set to what the node lacks. `held` has the digests that the node sent, and `stale`
+ * those of them whose assignments have changed or are gone.
+ */
 export function omitHeld(
   complete: readonly AssignmentChange[],
   held: Digests | undefined,

@@ -135,6 +135,7 @@ export class EncodedLine {
   contextEnd = 0
   dataStart = 0
   dataEnd = 0
+  /** The line is from stderr. */
   isError = false
   /** Attributes are rare, so their offsets are not recorded: read them with decode(). */
   hasAttributes = false

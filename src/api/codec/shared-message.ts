@@ -31,6 +31,7 @@ export function shareMessages(codec: MessageCodec): MessageCodec {
   })
   return {
     decode(reader, end) {
+      // `keepsUnknown` is set when a stored object is decoded, whose unknown fields are preserved.
       const { pos: start, keepsUnknown } = reader as KeepingReader
       if (keepsUnknown !== true || end - start > MESSAGE_BYTES_MAX) return codec.decode(reader, end)
       const key = (reader.buf as Buffer).toString('latin1', start, end)

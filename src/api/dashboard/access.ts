@@ -7,7 +7,7 @@ export type ApiRole = Role | 'deployer'
 /** Routes below this path need no session at a gate. Each checks its caller itself. */
 export const PUBLIC_PATH = '/shoal/public/'
 
-/** Body of the gate's `POST /shoal/session`: the part of the link after `#`. */
+/** Body of the gate's `POST /shoal/session`: the part of the dashboard's login link after `#`. */
 export interface SessionRequest {
   readonly Token: string
 }
@@ -68,6 +68,7 @@ export function auditKindOf({ Role, Status }: Pick<AuditEntry, 'Role' | 'Status'
 export interface InvitationRequest {
   readonly Name: string
   readonly Role: Role
+  /** How long the invitation is valid. */
   readonly Seconds: number
 }
 

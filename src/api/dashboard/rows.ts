@@ -115,7 +115,7 @@ function rollbackOf(service: Service): Pick<ServiceRow, 'rollback'> {
 
 /**
  * @param isCurrent whether an update would keep the task
- * @param hasExitedEarly see TASK_EXITED_EARLY
+ * @param hasExitedEarly the task exited with 0, but was meant to keep running
  */
 export function taskRow(task: Task, isCurrent: boolean, hasExitedEarly = false): TaskRow {
   const { status } = task

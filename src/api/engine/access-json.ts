@@ -8,7 +8,7 @@ export const SIGN_ON_PATH = '/shoal/public/sso'
 /** The `Upgrade` value that clients send to a gate instead of `h2c`, which proxies strip. */
 export const TUNNELLED_H2C = 'shoal-tunnel'
 
-/** Body of `POST /shoal/tokens`. With `Stacks` the role is deployer. */
+/** Body of `POST /shoal/tokens`. With `Stacks` the role is deployer. `Seconds` is the token's lifetime. */
 export interface TokenRequest {
   readonly Name: string
   readonly Role?: Role
@@ -38,7 +38,10 @@ export interface CreatedToken extends TokenJson, GateJson {
   readonly Token: string
 }
 
-/** Body of `POST /shoal/trusts`, and row of `GET`. */
+/**
+ * A rule that lets matching OIDC tokens be exchanged for a deployer token that lasts `Seconds`. Body of `POST
+ * /shoal/trusts`, and row of `GET`.
+ */
 export interface TrustJson {
   readonly Name: string
   readonly Issuer: string
@@ -61,7 +64,7 @@ export interface ExchangedToken {
   readonly ExpiresAt: string
 }
 
-/** Body of `PUT /shoal/sso`. `GET` returns the same without `ClientSecret`. */
+/** Body of `PUT /shoal/sso`. `GET` returns the same without `ClientSecret`. `Seconds` is the lifetime of a session. */
 export interface SignOnJson {
   readonly Issuer: string
   readonly ClientID: string

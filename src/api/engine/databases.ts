@@ -12,6 +12,7 @@ interface Product {
   readonly image: RegExp
   /** A variable that its official image sets, and that images built from it inherit. */
   readonly imageVariable?: RegExp
+  /** The file name of its server program. */
   readonly server: RegExp
   /** The default data folders of its usual images. */
   readonly folders: readonly string[]

@@ -12,6 +12,7 @@ export interface NodePlacement {
   readonly Hostname: string
   /** Whether the task could be placed on the node now. */
   readonly Fits: boolean
+  /** The scheduler's filters that reject the node. */
   readonly Lacks: readonly {
     readonly Filter: string
     readonly Reason: string

@@ -71,7 +71,10 @@ export interface StackDeployRequest extends StackRequest {
   readonly OnFailure?: 'rollback' | 'rollback-or-remove'
 }
 
-/** Body of POST /shoal/stacks/{name}/rollout. `watching` is repeated; the other states end the watch. */
+/**
+ * Body of POST /shoal/stacks/{name}/rollout. A client repeats `watching` as a heartbeat, and ends with `succeeded`, or
+ * with `left` if it stops watching without success.
+ */
 export interface RolloutReport {
   readonly Revision: number
   readonly State: 'watching' | 'succeeded' | 'left'

@@ -31,6 +31,7 @@ export interface StickyVolumeJson {
   readonly NodeID: string
   /** here: on its node. away: that node is down. lost: the node was removed, or lacks the data. */
   readonly State: 'here' | 'moving' | 'away' | 'lost'
+  /** The generation of the volume's data. It grows whenever other data takes over, as after a move. */
   readonly Epoch: number
   /** Made for a further replica; scaling down and new services prefer the primary volume of its name. */
   readonly Secondary?: boolean

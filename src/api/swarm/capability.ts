@@ -113,7 +113,7 @@ function firstVersionOf(capability: number): string | undefined {
   return CAPABILITIES.find(({ number }) => number === capability)?.version
 }
 
-/** The warning for a change that raises `Cluster.managerCapability`. */
+/** The warning for a change that raises `Cluster.managerCapability`, the lowest capability that a manager must have. */
 export function downgradeWarning(capability: number): string {
   return (
     `with this change, the cluster's managers need ${versionNeeded(capability)} for good: ` +

@@ -50,7 +50,7 @@ export function reachableSpecsOf({ spec, previousSpec, lastGood }: Service): rea
   return [spec, previousSpec, lastGood?.spec].filter(each => each !== undefined)
 }
 
-/** The last good spec after a restart that the cluster makes by itself. */
+/** The value of `lastGood` to store when the cluster itself restarts the service's tasks. */
 export function lastGoodAfterRestart(service: Service): LastGood {
   return lastGoodOf(service) ?? { spec: service.spec, specVersion: service.specVersion }
 }
@@ -62,6 +62,7 @@ export function haveSameTasks(a: ServiceSpec | undefined, b: ServiceSpec | undef
 
 /** Registry credentials do not count, since pipelines send new ones with each deployment. */
 function taskDefiningParts(spec: ServiceSpec | undefined): unknown {
+  // plainTaskSpec() normalizes empty fields and image tags, in which clients differ.
   const task = spec?.task && plainTaskSpec(spec.task)
   return {
     task: { ...task, container: { ...task?.container, registryAuth: '' } },

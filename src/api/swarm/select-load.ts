@@ -30,7 +30,10 @@ export function isSumKey(key: string): boolean {
   return key === 'cluster' || key.startsWith('service:')
 }
 
-/** The load of the wanted keys, from samples by node id. Keys without a sample are left out. */
+/**
+ * CPU and memory usage for each key: `cluster`, `node:ID`, `service:ID` or `task:ID`. Keys without a sample are left
+ * out.
+ */
 export function selectLoad(
   samples: Iterable<readonly [nodeId: string, load: NodeLoad]>,
   keys: readonly string[],

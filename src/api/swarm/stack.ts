@@ -15,7 +15,7 @@ export const COMPOSE_SERVICE_LABEL = 'compose.service'
 
 /** The replica count of a `shoal up` job before a rollback scaled it down. The next deployment restores it. */
 export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
-/** Marks a service whose replicas are held by `shoal compose stop`, and not by a rollback. */
+/** Marks a service that `shoal compose stop` has scaled down, rather than a rollback. */
 export const STOPPED_LABEL = 'compose.stopped'
 
 /** Marks a service that runs on a throwaway copy of its data, so that a failing health check may end it. */

@@ -33,6 +33,7 @@ export function isWaitForImage(message: string): boolean {
   return message.endsWith(TO_FETCH)
 }
 
+/** The message while an update waits for a new task to outlast the monitor period. @param monitor such as "5s" */
 export function waitsForProof(monitor: string): string {
   return `${MONITOR_WAIT} ${monitor}`
 }

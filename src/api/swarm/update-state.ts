@@ -37,6 +37,7 @@ export function checksResponses(service: Service, routes: readonly HttpRoute[]):
   return (
     routes.length > 0 &&
     isMovingForward(service) &&
+    // `isAccepted`: a user has resumed the update despite its failing tasks.
     service.updateStatus?.responses?.isAccepted !== true &&
     updateLabelsOf(service.spec?.annotations).checksResponses &&
     !routes.some(route => middlewareNames(route).includes('maintenance'))

@@ -2,7 +2,7 @@ import { parseGoRegexp } from './go-regexp.ts'
 
 /** A Go regular expression translated to PCRE, for single-line input. */
 export interface Pcre {
-  /** Without spaces and quotes. */
+  /** The PCRE pattern. Spaces and quotes appear only as hex escapes. */
   readonly source: string
   /** If the pattern matches at all, it matches at the start. */
   readonly isAnchored: boolean
@@ -98,7 +98,7 @@ function joined(choices: readonly (readonly Term[])[]): Pick<Term, 'source' | 'l
 
 /**
  * Wraps the repetition in a group. Otherwise PCRE's JIT skips ahead to the next literal without counting that against
- * its limit.
+ * its match limit.
  */
 function repeated(term: Term | undefined, quantifier: string): Term | undefined {
   if (term === undefined || term.kind === 'anchor' || term.kind === 'flags') return undefined

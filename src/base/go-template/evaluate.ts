@@ -71,7 +71,7 @@ export class Evaluator {
     let value: Piped = NOT_PIPED
     for (const command of pipeline.commands) value = this.#command(dot, command, value)
     const result = value === NOT_PIPED || value === null ? undefined : value
-    // `range` assigns its variables itself.
+    // For `range`, the executor sets these variables again in each iteration.
     for (const name of pipeline.variables) this.setVariable(name, result, pipeline.isAssignment)
     return result
   }

@@ -15,6 +15,7 @@ const ESCAPES = /\\(?:([abfnrtv\\'"])|([0-7]{3})|x([0-9a-fA-F]{2})|u([0-9a-fA-F]
 
 /** Evaluates a quoted Go literal; undefined if it is invalid. */
 export function unquote(source: string, quote: '"' | "'"): string | undefined {
+  // `isText` turns false at the first invalid escape.
   const found = { isText: true }
   const text = source.replace(
     ESCAPES,
@@ -25,6 +26,7 @@ export function unquote(source: string, quote: '"' | "'"): string | undefined {
       }
       const byte = octal !== undefined ? parseInt(octal, 8) : parseInt(hex ?? '', 16)
       if (byte < 0x80) return String.fromCharCode(byte)
+      // Raw bytes above ASCII are represented as the lone surrogates U+DC80 to U+DCFF.
       if (byte <= 0xff) return String.fromCharCode(0xdc00 + byte)
       const point = parseInt(short ?? long ?? '', 16)
       found.isText &&= point <= 0x10ffff && (point < 0xd800 || point > 0xdfff)

@@ -1,5 +1,9 @@
 import { quoteText } from './quote.ts'
 
+/**
+ * `open` and `close` are the delimiters {{ and }}, `sign` is punctuation such as | or :=, and `end` is the end of the
+ * input.
+ */
 export type TokenKind =
   | 'text'
   | 'open'

@@ -19,7 +19,7 @@ export function percentDecode(text: string): string {
   }
 }
 
-/** For messages and records. */
+/** Masks the user name and password in a URL, so that it can be shown or stored. */
 export function withoutPassword(url: string): string {
   return url.replace(/^(\w+:\/\/)[^/?#]*@/, '$1xxxxx@')
 }

@@ -9,6 +9,7 @@ import type { BuildFlags } from './build-flags.ts'
 const SECRETS_HEADER_BYTES_MAX = 8 * 1024
 /** BuildKit's size limit for one secret. */
 export const SECRET_BYTES_MAX = 500 * 1024
+/** `secretData` is not a flag: it has secret values that a stack's loader has already read, by id. */
 type SecretFlags = Pick<BuildFlags, 'secret' | 'secretData'>
 const KEYS: readonly string[] = ['id', 'type', 'src', 'source', 'env']
 

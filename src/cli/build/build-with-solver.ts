@@ -33,6 +33,7 @@ type StringMap = Readonly<Record<string, string>>
 interface Plan extends SessionResources {
   readonly options: StringMap
   readonly caches: Caches
+  /** The frontend subrequest of --call or --check, which runs instead of a build. */
   readonly call: Call | undefined
 }
 
@@ -73,7 +74,10 @@ export async function buildWithSolver(
   return true
 }
 
-/** Serves the build's files, secrets and agents until it ends. @throws `peer-call-failed`, see `failureOf` */
+/**
+ * Runs a build, and serves its files, secrets and SSH agents until it ends.
+ * @throws `peer-call-failed`, see `failureOf`
+ */
 export async function runBuild(
   context: CliContext,
   builder: Builder,
@@ -191,6 +195,7 @@ async function finishOutputs(
 ): Promise<void> {
   for (const { attrs, target } of outputs) {
     const names = (attrs['name'] ?? '').split(',').filter(name => name !== '')
+    // A daemon with `hasManifests` has pushed the image itself.
     if (isTrue(attrs['push']) && !worker.hasManifests)
       for (const name of names) await pushImage({ ...context, stdout: context.stderr }, name, { isQuiet })
     if (target?.kind !== 'layout') continue

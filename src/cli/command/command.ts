@@ -69,7 +69,10 @@ function isTemplate(format: unknown): boolean {
   return typeof format === 'string' && format.includes('{{')
 }
 
-/** Copies the context and sets `isVerbatim`. Uses property descriptors, so that the `stdin` getter does not run. */
+/**
+ * Copies the context and sets `isVerbatim`, so that control characters in a template's output are not escaped. Uses
+ * property descriptors, so that the `stdin` getter does not run.
+ */
 function verbatim(context: CliContext): CliContext {
   return Object.defineProperties({ isVerbatim: true }, Object.getOwnPropertyDescriptors(context)) as CliContext
 }

@@ -92,6 +92,7 @@ function suggest(program: string, names: readonly string[], typed: readonly stri
   return isGroup ? `'${program} ${first} --help' lists its commands` : undefined
 }
 
+/** A reverse lookup: the key whose comma-separated value lists `typed`. */
 function lookUp(table: Readonly<Record<string, string>>, typed: string): string | undefined {
   return Object.keys(table).find(key => table[key]?.split(', ').includes(typed))
 }

@@ -5,7 +5,7 @@ import type { CliContext } from '../cli-context.ts'
 export const EXIT_USAGE = 125
 
 /**
- * Calls `read`. If that throws a usage error, prints it and sets the exit status.
+ * Calls `parse`. If that throws a usage error, prints it and sets the exit status.
  * @param usageLine the usage line of the command, if one is known
  * @returns undefined after a usage error
  */

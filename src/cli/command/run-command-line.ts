@@ -12,6 +12,7 @@ const HELP = { help: toggle('Print usage', { short: 'h', isHidden: true }) }
 export async function runCommandLine(context: CliContext, table: Table, words: readonly string[]): Promise<void> {
   const { program, entries } = table
   if (words[0] === 'help') return runCommandLine(context, table, [...words.slice(1), '--help'])
+  // `reportUsage` returns its callback's result, or undefined after printing a usage error.
   const found = reportUsage(context, program, () => findCommand(program, entries, words))
   if (found === undefined) return
   if (found.kind === 'group') {

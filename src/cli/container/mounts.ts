@@ -11,6 +11,7 @@ const RECURSIVE: Readonly<Record<string, NonNullable<Mount['BindOptions']>>> = {
   writable: { ReadOnlyNonRecursive: true },
   readonly: { ReadOnlyForceRecursive: true },
 }
+/** Applies one field of `--mount` to a mount. `value` is that field's value, and `given` the whole flag argument. */
 type Change = (mount: Mount, value: string, given: string) => Mount
 
 const bind =

@@ -12,6 +12,7 @@ import { checkedLocalName, unpackPath } from './unpack-path.ts'
 import { withSlashes, type PathRules } from '../local-files.ts'
 
 export interface CopyOptions {
+  /** Keep the files' user and group IDs, as `docker cp --archive` does. */
   readonly archive: boolean
   readonly 'follow-link': boolean
 }

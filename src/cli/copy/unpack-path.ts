@@ -37,6 +37,7 @@ export async function unpackPath(tar: Readable, target: string, options: UnpackO
     const clash = header.type === 'directory' ? undefined : clashes.add(path)
     if (clash !== undefined) throw refused(`${clash}; give - as the target to get an archive`)
     if (header.type === 'directory') folders.push({ path, header })
+    // The local path of a hard link's target.
     const linked = (): string => join(target, ...partsBelow(top ?? '', header.linkname))
     if (header.type === 'link') await checkParents(target, linked())
     await extractEntry(path, header, {

@@ -12,6 +12,7 @@ export interface CompletionNode {
   readonly paths: readonly string[]
   readonly commands: readonly Choice[]
   readonly flags: readonly DescribedFlag[]
+  /** The kind of object whose names complete the command's arguments. */
   readonly names?: NameKind
   readonly flagValueKinds: readonly (readonly [flag: string, kind: ValueKind])[]
 }
@@ -35,6 +36,7 @@ export function completionNodes(table: Table, commands: readonly DescribedComman
         paths: command.names.map(name => `/${name.replaceAll(' ', '/')}`),
         commands: [],
         flags: command.flags,
+        // A bare `words:` is a value without choices. It is only needed to override `names` after that flag.
         flagValueKinds: kindsOfFlags(command).filter(([, kind]) => kind !== 'words:' || names !== undefined),
         ...(names === undefined ? {} : { names }),
       }

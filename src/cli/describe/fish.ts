@@ -47,6 +47,7 @@ function nodeLines(
   return [
     ...commands.map(([word, what]) => `${start} -f -a ${word} -d ${quote(what)}`),
     ...flags.map(flag => {
+      // The kind of object that the value names, or fixed choices such as `words:a,b`. A bare `words:` has no choices.
       const kind = kinds.get(`--${flag.name}`)
       return `${start} ${flagOptions(flag)}${kind === undefined || kind === 'words:' ? '' : ` ${namesOf(kind)}`}`
     }),

@@ -18,7 +18,7 @@ export function eventText({ time, timeNano, Type, Action = '', Actor }: EventMes
   return printableLine(words.filter(word => word !== '').join(' '))
 }
 
-/** Nanoseconds since 1970 exceed the precision of a number, so their digits are taken from the text. */
+/** Splits `timeNano` into seconds and nanoseconds as a decimal string, because it is too large for exact arithmetic. */
 function timestampText(time: number | undefined, timeNano: number | undefined): string {
   if (timeNano === undefined) return time === undefined ? '' : isoTime(time, '0'.repeat(9))
   const digits = String(timeNano).padStart(10, '0')

@@ -4,6 +4,7 @@ import type { Port } from '../../api/engine/engine-json.ts'
 interface PortRange {
   /** The host address and protocol of the ports. */
   readonly key: string
+  /** The host address as a prefix, such as `[::]:`; undefined for unpublished ports. */
   readonly ip: string | undefined
   readonly type: string
   readonly first: number

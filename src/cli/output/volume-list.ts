@@ -21,7 +21,7 @@ export function listVolumes(volumes: readonly Volume[]): Listing<VolumeRow> {
         Scope: volume.Scope ?? '',
         Mountpoint: volume.Mountpoint ?? '',
         Labels: new Labels(volume.Labels),
-        // Only `system df` counts links.
+        // `Links` is the volume's reference count. Only the response of `system df` has usage data.
         Links: volume.UsageData ? String(volume.UsageData.RefCount ?? 0) : 'N/A',
         Size: volume.UsageData ? humanSize(volume.UsageData.Size ?? 0, 4) : 'N/A',
         Group: volume.ClusterVolume ? (volume.ClusterVolume.Spec?.Group ?? '') : 'N/A',

@@ -23,6 +23,7 @@ export interface ReadContext {
  */
 export interface ListFlag {
   readonly name: string
+  /** The dotted path of the list or map in the service spec. */
   readonly path: string
   /** What help calls its value. */
   readonly value: string

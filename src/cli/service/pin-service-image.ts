@@ -20,5 +20,6 @@ export async function pinServiceImage(
   const pinned = await pinImage(withoutPlatforms, undefined, 'always', async image =>
     describeImage(context, image, auth),
   )
+  // `unknown` holds the image's name if no digest was found for it.
   return pinned.unknown === undefined ? (pinned.spec as JsonObject) : spec
 }

@@ -20,6 +20,7 @@ const EQUIVALENTS: Readonly<Record<string, readonly [service: string, stack?: st
   ps: ['service ps NAME', 'stack ps NAME'],
 }
 
+/** Container commands for which the hint suggests a replica's name, such as `web.1`. */
 const TAKES_REPLICA = ['attach', 'cp', 'exec', 'kill', 'stats', 'top']
 /** A cluster without a leader must not delay the error. */
 const LOOKUP_TIMEOUT_MS = 2_000

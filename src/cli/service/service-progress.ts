@@ -42,6 +42,7 @@ export interface ServiceProgress {
 }
 export interface ServiceFailure {
   readonly reason: string
+  /** How long the failure must last before it is reported. */
   readonly afterMs: number
   /** The managers have given up; otherwise they still retry. */
   readonly isFinal: boolean
@@ -131,6 +132,7 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
     const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...taskRef }
   }
+  // `Initializing` is set only on starting tasks with data: true while busy with it, false if idle but unhealthy.
   const unhealthy = live.find(({ Status }) => Status?.Initializing === false)
   if (unhealthy !== undefined) {
     const reason = `${unhealthy.Status?.Message}. It is left running, without traffic`
@@ -184,7 +186,10 @@ function isOldRollback(status: Service['UpdateStatus'], before: Service['UpdateS
   )
 }
 
-/** The exit status for paused updates: 0 for planned pauses, but 1 after `service pause`, so that scripts stop. */
+/**
+ * The exit status for paused updates: 0 if all paused at their `pause-after` count, but 1 after `service pause`, so
+ * that scripts stop.
+ */
 export function heldStatus(services: readonly Service[]): 0 | 1 {
   return services.every(({ UpdateStatus }) => isPlannedPause(UpdateStatus?.Message ?? '')) ? 0 : 1
 }

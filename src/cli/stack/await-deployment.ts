@@ -70,6 +70,7 @@ async function awaitRollbackOutcome(
   if (next?.RollbackTo !== undefined && revisionCause(next) === 'automatic-rollback')
     return awaitRollback(context, { stack, revision: next.Number }, next.RollbackTo, options)
   if (watchedRevision.RollbackNote !== undefined) return notRolledBack(watchedRevision.RollbackNote)
+  // `Unconfirmed`: a client watched the rollout, which has not succeeded. `Unapproved`: it failed or was superseded.
   const lastGoodRevision = revisions.find(
     each => each.Number < revision && !each.Unconfirmed && !each.Unapproved,
   )?.Number
@@ -101,6 +102,7 @@ async function awaitFailurePolicy(
   let lastPrinted: string | undefined
   const read = async (): Promise<readonly Revision[] | undefined> => {
     const revisions = await readRevisions(context, stack)
+    // The leader clears `OnFailure` when it is done. Until then, `RollbackNote` says what the rollback is waiting for.
     const { OnFailure, RollbackNote: awaited } = revisions.find(each => each.Number === revision) ?? {}
     if (OnFailure === undefined) return revisions
     if (awaited !== undefined && awaited !== lastPrinted)

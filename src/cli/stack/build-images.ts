@@ -21,7 +21,8 @@ export async function buildImages(
     if (!hasCode(error, 'managers-outdated')) throw error
     return undefined
   })
-  // Imported lazily, so that a deployment without builds does not load the BuildKit client.
+  // Build on the daemon's host if a node may be too old to fetch built images, unless the caller is a deployer
+  // (`Confined`). The imports are lazy, so that a deployment without builds does not load the BuildKit client.
   if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
     return (await import('../../features/pushed-images/cli/build-on-host.ts')).buildOnHost(context, builds)
   const { buildInCluster } = await import('../../features/pushed-images/cli/build-in-cluster.ts')

@@ -62,7 +62,10 @@ export async function deployRequest(
   )
 }
 
-/** Sends a deploy request without waiting. @param options.isWatched the caller will report the rollout's state */
+/**
+ * Sends a deploy request without waiting.
+ * @param options.isWatched the caller will report the rollout's state to the managers, and other clients wait meanwhile
+ */
 export async function sendRequest(
   context: CliContext,
   name: string,

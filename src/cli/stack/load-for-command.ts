@@ -165,6 +165,7 @@ async function runForSecret(context: CliContext, words: readonly string[], folde
     const shell = process.platform === 'win32' ? 'cmd /c …' : "sh -c '…'"
     throw failure(`cannot start ${program} (${messageOf(error)}); if it needs a shell, write ${shell}`)
   })
+  // Oversized output is returned whatever the exit status, so that the loader can report the size limit.
   if (status === 0 || stdout.length > OUTPUT_BYTES_MAX) return Buffer.from(stdout, 'latin1')
   const end = endedBy === undefined ? `ended with status ${status}` : `was ended by ${endedBy}`
   throw failure(`${program} ${end}${stderr === '' ? '' : `: ${stderr}`}`)

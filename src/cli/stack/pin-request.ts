@@ -50,6 +50,7 @@ export async function pinRequest(
     const pinned = await pinImage(wanted, hasDrifted ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )
+    // `unknown` holds the image's name if the lookup found no digest for it.
     if (pinned.unknown !== undefined)
       (imageIn(pinned.spec).digest === undefined ? unresolvedImages : imagesWithOldDigest).add(pinned.unknown)
     return pinned.spec
@@ -107,6 +108,7 @@ export async function hasImageDrifted(wanted: ServiceSpec, service: Service | un
   if (asked.repository !== running.repository) return true
   if (asked.tag === running.tag)
     return asked.digest !== undefined && asked.digest !== running.digest && !hasAutoUpdate(wanted.Labels)
+  // The range of versions that the service's automatic image updates may choose from.
   const range = updatedRangeIn(wanted.Labels ?? {})
   return range === undefined || !(await import('../../api/swarm/labels/version-range.ts')).isInRange(running.tag, range)
 }

@@ -215,6 +215,7 @@ async function storedFailure(
   )
 }
 
+/** An update is held if it is paused on request (`isPaused`) and its new tasks are all running. */
 function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {
   return isDone || isHeld === true
 }
@@ -346,7 +347,10 @@ function progressLine(
     : `${count}, done`
 }
 
-/** Waits until no job of `shoal up` runs in the stack, before a change that would replace it. */
+/**
+ * Waits until none of the stack's Compose jobs runs, so that a change does not interrupt one. These are the services
+ * that others depend on with `service_completed_successfully`.
+ */
 export async function awaitJobs(context: CliContext, stack: string): Promise<void> {
   const announced = new Set<string>()
   const haveEnded = async (): Promise<boolean> => {

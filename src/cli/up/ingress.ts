@@ -50,6 +50,7 @@ export function withHostNames(
     const own = asked.filter(host => host.service === name)
     const fullName = `${stack}_${clusterKey(stack, name)}`
     const deployed = running.find(({ Spec }) => Spec?.Name === fullName)
+    // HOST_LABEL records the --host of an earlier deployment. `removed` has that record for services removed since.
     const previousHosts = deployed === undefined ? removed?.Hosts[fullName] : deployed.Spec?.Labels?.[HOST_LABEL]
     const hosts =
       own.length > 0 || previousHosts === undefined || hasHostName(service)

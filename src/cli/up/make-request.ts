@@ -171,6 +171,7 @@ async function readImageVolumes(
     const kept = mounts.flatMap(({ Source = '', Target = '' }) =>
       Source.includes(`_${keptVolumeKey(key, Target)}`) ? Target : [],
     )
+    // The Compose label means that `shoal up` deployed the service, and looked up the VOLUME paths then.
     const wasImageInspected = image === deployed && before?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined
     if (wasImageInspected && targetsOf(before).every(path => kept.includes(path) || targetsOf(spec).includes(path)))
       return kept
@@ -248,6 +249,7 @@ async function readHostNodes(
   const [{ Swarm }, tasks] = await Promise.all([api.get('/info'), tasksOf(context, stack)])
   const hostnames = new Map(nodes.map(({ ID, Description }) => [ID, Description?.Hostname ?? '']))
   const usable = nodes.filter(({ Spec, Status }) => Spec?.Availability === 'active' && Status?.State === 'ready')
+  // The default node for host data: the connected one if it is usable, as Compose would use its daemon's host.
   const first = hostnames.get((usable.find(({ ID }) => ID === Swarm?.NodeID) ?? usable[0] ?? nodes[0])?.ID)
   const nodesOf = ({ ID, Spec }: Service): readonly string[] => {
     const pinned = pinnedHosts(Spec?.TaskTemplate?.Placement?.Constraints)

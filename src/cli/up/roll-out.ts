@@ -149,6 +149,7 @@ async function planAndDeploy(
   if (orphans.length > 0 && !options.ignoresOrphans)
     printError(context, `Not in the file, and left running: ${orphans.join(', ')}. --prune removes them`)
   const planAgain = async (): Promise<StackPlan> => planRequest(context, stack, request, options)
+  // `isPartial`: wait only for these services, not for the rest of the stack.
   const base = { stack, services: serviceNames(request), isPartial: true }
   const data = dataLines(project, request, plan)
   if (data.length > 0) print(context, data.join('\n'))
@@ -248,6 +249,7 @@ async function watchRollout(
     ))
   } finally {
     ended.abort()
+    // 'left': this client stops watching without having seen the rollout succeed.
     await report(watched?.paused.length === 0 ? 'succeeded' : 'left')
   }
 }

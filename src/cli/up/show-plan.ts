@@ -150,6 +150,7 @@ function serviceLines(
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
   if (key === `deploy.labels.${STOPPED_LABEL}`) return isStopped(before) ? ['    starts, since it was stopped'] : []
+  // This label holds a job's replica count from before a rollback scaled it down.
   if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`)
     return [before, after].some(spec => spec?.Labels?.[STOPPED_LABEL])
       ? []

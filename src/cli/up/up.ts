@@ -394,6 +394,8 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     }
   }
   const { stack, model } = await loadStackOrReservePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
+  // Also returns `start`, the stack's state before the build, and `removed`, the host names and nodes that its removed
+  // services had.
   return { stack, model, variables, omitted, settings, ...(await stateOf(stack)) }
 }
 
@@ -429,6 +431,7 @@ async function printOutcome(
   print(context, `${stack} ${text} (revision ${outcome.revision})`)
   if (isDown && !flags.detach) context.setExitCode(1)
   printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''), closed)
+  // `up` picked this Docker context without the user selecting it, so other commands would not use it.
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }

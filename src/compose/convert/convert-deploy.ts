@@ -121,8 +121,8 @@ export function convertRestart(scope: Scope, name: string, service: ServiceModel
   const [, word = '', attempts] = /^([^:]*)(?::(\d+))?$/.exec(service.restart ?? '') ?? []
   switch (word) {
     case '':
-      // With the cluster's default policy, a migration would run again and again, and services that wait for it would
-      // never start.
+      // With the cluster's default policy, a one-off service such as a database migration would run again and again,
+      // and services that wait for it to complete would never start.
       if (service.restart === undefined) return scope.isShoal && isAwaited(scope, name) ? ON_FAILURE : undefined
       if (service.restart === '') return undefined
       break

@@ -11,7 +11,7 @@ import { faultAt, keyText, placeText, type Scope } from './scope.ts'
 
 export interface ConvertedStack {
   readonly request: StackRequest
-  /** The `resolve_image` setting by service name in the cluster. */
+  /** The `--resolve-image` mode that each `pull_policy` stands for, by service name in the cluster. */
   readonly resolveImage: Readonly<Record<string, ResolveImage>>
   /** Settings that have no effect in a cluster, one per line. The model has further warnings. */
   readonly warnings: readonly string[]
@@ -25,6 +25,7 @@ export function convertStack(scope: Scope): ConvertedStack {
   const { model, isShoal } = scope
   for (const { rule, paths } of findKeys(model, rule => rule.verdict === 'refused'))
     throw faultAt(scope, paths[0] ?? [], `is not possible here: ${rule.note}`)
+  // Keys with the verdict `shoal` work only with Shoal's managers; `isShoal` is false for Docker's.
   const ignoredKeys = findKeys(model, rule => rule.verdict === 'warned' || (rule.verdict === 'shoal' && !isShoal))
   const volumes = convertClusterVolumes(scope)
   return {

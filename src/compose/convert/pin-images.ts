@@ -27,7 +27,8 @@ export async function pinImage(
   if (resolve === 'never') return { spec }
   const found = await ask(image)
   const digest = found?.Descriptor?.digest ?? ''
-  // Without its digest the service would restart, perhaps with an older image that a node has under the tag.
+  // If the registry has no result, keep the running digest. Without it the service would restart, perhaps with an older
+  // image that a node has under the tag.
   const isPinned = [`${image}@`, `${image}:latest@`].some(name => running?.startsWith(name)) || running === image
   if (digest === '') return { ...(isPinned ? kept : { spec }), unknown: image }
   // Ignores ARM variants, whose names vary too much to compare.

@@ -90,7 +90,8 @@ export function exportMount(scope: ExportScope, mount: Mount): MountModel {
     driver_opts: volume?.DriverConfig?.Options,
     labels: without(volume?.Labels, STACK_LABEL),
   })
-  // An external volume has no driver in a file, but a node needs it to create the volume.
+  // A volume with a driver is not written as external: a file cannot give an external volume a driver, and nodes need
+  // it to create the volume.
   const definition =
     belongsToStack || omitEmpty(volume?.DriverConfig ?? {}) !== undefined ? (volumeSettings ?? {}) : { external: true }
   const model = omitEmpty<MountModel>({

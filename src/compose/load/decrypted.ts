@@ -85,6 +85,7 @@ export class Decrypted {
     const keys = keysOf(path, '')
     const isPrefixOfPath = (decryptedPath: readonly string[]): boolean =>
       decryptedPath.every((key, at) => key === keys[at])
+    // `quotable` holds the decrypted values that an error might quote, and that must therefore be masked.
     const masked = maskValues(message, this.#sops?.quotable)
     const decryptedPath = this.paths.find(isPrefixOfPath)
     if (decryptedPath === undefined) return [path, masked]

@@ -9,7 +9,10 @@ export interface EnvLine {
 }
 export type ReportLine = (line: number, message: string) => void
 
-/** The size for the budget. Comment lines do not count as values, because example files are mostly comments. */
+/**
+ * What an environment file counts towards a stack's size limits. Comment lines do not count as values, because example
+ * files are mostly comments.
+ */
 export function sizeOfEnvText(text: string): Size {
   return { values: 1 + (text.match(/^[^\S\n]*[^\s#]/gm)?.length ?? 0), bytes: text.length }
 }

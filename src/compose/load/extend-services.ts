@@ -17,7 +17,10 @@ interface OtherFile {
 /** Longest chain of services that extend each other. */
 const CHAIN_MAX = 100
 
-/** Resolves `extends`: a service's own keys override those of the extended one. */
+/**
+ * Resolves `extends` in the parsed file `read`: a service's own keys override those of the extended one. `earlier` is
+ * the merge of the preceding files, whose services can be extended too.
+ */
 export function extendServices(
   scope: LoadScope,
   read: FileSource,

@@ -6,7 +6,10 @@ import type { Environment } from './environment.ts'
 import type { FileSource } from './keys/file-keys.ts'
 import type { LoadScope } from './read-file.ts'
 
-/** Loads the data of secrets or configs. */
+/**
+ * Loads the data of secrets or configs. A preview that loads data gets only the secrets that its own `previewFile`
+ * defines.
+ */
 export function finishContents<T extends SecretModel | ConfigModel>(
   scope: LoadScope,
   source: FileSource,

@@ -154,7 +154,10 @@ function checkReferences(scope: LoadScope, source: FileSource, services: Named<S
   }
 }
 
-/** A service's spec repeats the whole definition of each volume, and the names of networks, secrets and configs. */
+/**
+ * Counts what a service's spec repeats against the stack's size limits: the whole definition of each volume, and the
+ * names of networks, secrets and configs.
+ */
 function spendOnReferences(scope: LoadScope, source: FileSource, services: Named<ServiceModel>, name: string): void {
   const { volumes = [], networks = { default: {} }, secrets = [], configs = [] } = services[name] ?? {}
   const repeated = [

@@ -101,6 +101,7 @@ function loadFrom(files: TextFiles, options: LoadOptions): StackModel {
 /** One attempt to load all files, with either set of rules. */
 class Attempt {
   readonly faults = new Faults((path, message) => this.#decrypted.conceal(path, message))
+  /** Whether the files have content that `docker stack deploy`, which reads format version 3, refuses. */
   isBeyondVersion3 = false
   readonly #budget: Budget
   readonly #decrypted: Decrypted

@@ -25,11 +25,13 @@ export interface LoadScope {
   readonly decrypted: Decrypted
   readonly places: Places
   readonly home: string | undefined
+  /** Leaves variables unexpanded. */
   readonly keepsVariables: boolean
+  /** Leaves out the data of secrets and configs. */
   readonly omitsData: boolean
   /** The default of `x-sops`. Scripts for `stack deploy` may send an encrypted file on purpose. */
   readonly decryptsData: boolean
-  /** Set for a preview; see LoadOptions. */
+  /** Set when loading a preview: the stack file with the preview's settings. */
   readonly previewFile?: string | undefined
   /** Called for content that `docker stack deploy` refuses. */
   readonly markComposeOnly: () => void
@@ -66,6 +68,7 @@ export function documentsOf(scope: LoadScope, path: string): readonly Tree[] {
   return [first]
 }
 
+/** Expands variables in a parsed YAML document, and validates it. The merge tags are `!reset` and `!override`. */
 export function readFile(scope: LoadScope, tree: Tree, context: FileContext, honorsMergeTags: boolean): FileSource {
   const { faults, dialect, places, home, budget } = scope
   /** Unset variables by the position of their value, to explain errors in it. */

@@ -11,7 +11,6 @@ export type Lookup = (name: string) => string | undefined
 interface VariableRules {
   readonly lookup: Lookup
   /** Called for unset variables. Without a default they are empty. */
-  /** Called for each unset variable. */
   readonly missing?: (name: string, hasDefault: boolean) => void
   /** Values for variables without a value or default; absent: these are empty. */
   readonly otherwise?: Lookup

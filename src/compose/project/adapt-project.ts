@@ -17,7 +17,7 @@ import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
 
 export interface ProjectOptions extends ClusterFacts {
   readonly stack: string
-  /** The folder of the first file. */
+  /** The folder of the first Compose file. */
   readonly folder: string
   /** Adapts only the mounts; everything else behaves as with `stack deploy`. */
   readonly usesStackSemantics?: boolean | undefined
@@ -34,7 +34,9 @@ export interface Project {
   readonly stack: string
   /** Can be deployed once `folders` are stored: `withStoredFolders()`. */
   readonly model: StackModel
+  /** Mounted files and folders that are sent to the cluster as images. */
   readonly folders: readonly ShippedFolder[]
+  /** Local data folders and files that became volumes. */
   readonly data: readonly DataFolder[]
   /** The services whose images' VOLUME paths should get named volumes; see `withImageVolumes()`. */
   readonly keepsImageVolumes: readonly string[]

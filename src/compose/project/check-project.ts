@@ -19,7 +19,7 @@ export interface ClusterFacts {
   readonly localNode?: string | undefined
 }
 
-/** Reports what works under Compose and would fail, or mean something else, on this cluster. */
+/** Reports what works under Compose but would fail or differ on this cluster. `root` is the project's folder. */
 export function checkPortability(model: StackModel, root: string, cluster: ClusterFacts, faults: Faults): void {
   for (const [name, service] of Object.entries(model.services)) {
     const reporter = reporterAt(model, faults, ['services', name])

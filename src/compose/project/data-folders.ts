@@ -31,7 +31,7 @@ export interface DataFolder {
 }
 
 interface ProjectLayout {
-  /** The folder of the first file. */
+  /** The folder of the first Compose file. */
   readonly folder: string
   /** Only what lies in this folder is copied; a path without symbolic links. */
   readonly root: string
@@ -96,7 +96,7 @@ function isData({ mount, service, source }: RelativeMount, { folder, deployedVol
   const isDeployed = deployedVolumes?.has(volumeKeyOf(mount, folder)) === true
   if (!isDeployed && !DATA_PURPOSES.includes(purposeOrData(mount, { ...service, ...build }))) return false
   const kind = kindOf(source)
-  // A preview gets none of the project's data, and a file cannot start empty.
+  // A preview gets none of the project's data. A folder's volume can start empty, but a single file's cannot.
   return kind === 'file' ? !isOfPreview(service) : kind !== 'other'
 }
 

@@ -14,7 +14,7 @@ export interface HostNodes {
   readonly writers: ReadonlySet<string>
   /** By host path: the node on which any service of the stack writes it, or did before it was removed. */
   readonly paths?: ReadonlyMap<string, string>
-  /** The node that the CLI is connected to, just as Compose uses its daemon's host. */
+  /** The default node: the one that the CLI is connected to, just as Compose uses its daemon's host. */
   readonly first: string
 }
 
@@ -22,7 +22,7 @@ export function isHostData({ type, source = '', relative, read_only: isReadOnly 
   return type === 'bind' && relative === undefined && isReadOnly !== true && !isSystemPath(source)
 }
 
-/** Whether the file leaves it to `up` where the service runs. */
+/** Whether the service is neither global nor has placement constraints. */
 export function isUnplaced({ deploy }: ServiceModel): boolean {
   return deploy?.mode?.startsWith('global') !== true && (deploy?.placement?.constraints ?? []).length === 0
 }

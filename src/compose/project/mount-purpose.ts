@@ -4,8 +4,9 @@ import type { MountModel, ServiceModel } from '../model-service.ts'
 import { isWithin } from './local-tree.ts'
 
 /**
- * The guessed purpose of a relative mount without `:ro`. A wrong guess loses no data, because every outcome is visible:
- * a read-only mount (writes fail), a volume (`up` lists it at each deployment), or an error.
+ * The guessed purpose of a relative mount without `:ro`; 'source' means source code. A wrong guess loses no data,
+ * because every outcome is visible: a read-only mount (writes fail), a volume (`up` lists it at each deployment), or an
+ * error.
  */
 export type Purpose = (typeof PURPOSES)[number]
 export const PURPOSES = ['configuration', 'data', 'source', 'unknown'] as const

@@ -12,7 +12,7 @@ const OVERRIDE_FILE = /\.override(\.ya?ml)$/
 const PRODUCTION_NAMES = ['prod', 'production', 'deploy']
 
 export interface MountRules {
-  /** The folder of the first file. */
+  /** The folder of the first Compose file. */
   readonly folder: string
   /** Only what lies in this folder is sent; a path without symbolic links. */
   readonly root: string
@@ -62,7 +62,10 @@ export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose
   }
 }
 
-/** Decides what becomes of a relative mount, and reports why. Undefined: it is refused. */
+/**
+ * Decides what becomes of a mount, and reports why. `keep`: it is unchanged. `bind`: it stays a bind mount, pinned to
+ * this computer. Undefined: it is refused.
+ */
 export function decideMount(
   use: MountUse,
   rules: MountRules,
@@ -174,7 +177,7 @@ interface MountUse {
   readonly service: ServiceModel
   /** The stack file, as messages name it. */
   readonly file: string
-  /** The folder of the first file. */
+  /** The folder of the first Compose file. */
   readonly folder: string
 }
 

@@ -53,7 +53,7 @@ export interface ShipOptions extends Omit<MountRules, 'mayBind' | 'written'> {
 export class MountShipper {
   readonly #folders = new Map<string, ShippedFolder>()
   readonly #objects = { configs: new Map<string, ConfigModel>(), secrets: new Map<string, ConfigModel>() }
-  /** By service: the index that each remaining mount has in the files. */
+  /** By service: each remaining mount's original index under `volumes`, to locate errors in the Compose files. */
   readonly #origins = new Map<string, readonly number[]>()
   #inlineBytes = 0
   readonly #options: ShipOptions

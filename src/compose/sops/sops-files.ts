@@ -21,7 +21,7 @@ const REMEDY = 'restore it, and change it only with "sops edit"'
  * file, and run() decrypts the queue and then repeats the work.
  */
 export class SopsFiles {
-  /** Decrypted values that a message could quote. */
+  /** Decrypted values to redact, because a message could quote them. */
   readonly quotable: Set<string>
   readonly #opened = new Map<string, SopsDocument | string>()
   readonly #waiting = new Map<string, Uint8Array>()

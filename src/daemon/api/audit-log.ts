@@ -21,8 +21,8 @@ export interface AuditLogDeps {
 }
 
 /**
- * Who asked this daemon for which change. Admins, operators and all others have a file each, so that a flood of
- * requests cannot push out the entries of a higher role.
+ * Records who asked this daemon for which change. There are three files: for admins, for operators and deployers, and
+ * for viewers and refused requests. So a flood of requests cannot push out the entries of a higher role.
  */
 export class AuditLog implements AuditBackend, AsyncDisposable {
   readonly #deps: AuditLogDeps

@@ -35,7 +35,7 @@ const CONNECT_TIMEOUT_MS = 15_000
 /** Timeout for a node's checks, which are slow on a busy node with many containers. */
 const RESPONSE_TIMEOUT_MS = 60_000
 const NODES_POLL_MS = 500
-/** Limit for nodes that probe each other, and so may have to run their checks concurrently. */
+/** Maximum size of a group of nodes that probe each other, and so may have to run their checks concurrently. */
 const GROUP_SIZE_MAX = 200
 /** Default port, and the tunnel's overhead per packet. */
 const VXLAN_PORT = 4789

@@ -7,6 +7,7 @@ import { listed } from './path-findings.ts'
  */
 export function ownFindings(examination: NetworkExamination, name: string): readonly NetworkFinding[] {
   const { Faults, ClosedManagers, Networks } = examination
+  // The hosts to which probes were lost: `all` of them, only `large` packets, or only `tcp`.
   const hosts = (kind: LostPath['Kind']): readonly string[] => [
     ...new Set(
       Networks.flatMap(({ Lost }) =>

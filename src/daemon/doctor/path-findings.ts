@@ -34,9 +34,11 @@ export function pathFindings(network: ExaminedPaths): readonly NetworkFinding[] 
   return [...blockedPathFindings(network), ...mtuFindings(network), ...wrongChecksums(network), ...cutOffTasks(network)]
 }
 
+/** The addresses that did not answer this node's probes: `all` of them, only `large` packets, or only `tcp`. */
 function lostBy(network: ExaminedPaths, node: ExaminedNode, kind: LostPath['Kind']): readonly LostPath[] {
   return (node.examination.Networks.find(({ ID }) => ID === network.id)?.Lost ?? []).filter(({ Kind }) => Kind === kind)
 }
+/** The addresses of the nodes whose probes reached this node. */
 function heardBy(network: ExaminedPaths, node: ExaminedNode): readonly string[] {
   return node.examination.Networks.find(({ ID }) => ID === network.id)?.Heard ?? []
 }
@@ -75,6 +77,7 @@ function blockedPathFindings(network: ExaminedPaths): readonly NetworkFinding[] 
     node.examination.Drops.filter(
       ({ Protocol, Port, Direction }) => Protocol === 'udp' && Port === network.tunnelPort && Direction === direction,
     )
+  // Blame a node whose firewall drops the port first, then the receiver, then the sender.
   return groupByFaultyNode([...breaks.values()], ({ from, to }, node) =>
     drops(node, node === to ? 'in' : 'out').length > 0 ? 2 : node === to ? 1.5 : from === node ? 1 : 0,
   ).map(({ node, breaks }) => {

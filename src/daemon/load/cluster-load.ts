@@ -101,7 +101,10 @@ export class ClusterLoad implements LoadBackend {
     }
   }
 
-  /** This host's latest load. A manager omits keys that are summed over nodes, of which it has only a share. */
+  /**
+   * This host's latest load. A key is `cluster`, `node:ID`, `service:ID` or `task:ID`. A manager omits keys that are
+   * summed over nodes, of which it has only a share.
+   */
   #localLoad(keys: readonly LoadKey[]): readonly KeyLoad[] {
     const [{ nodeId, isManager }, { latest }] = [this.#deps.self(), this.#deps.sampler]
     if (latest === undefined) return []

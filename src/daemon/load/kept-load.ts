@@ -45,7 +45,7 @@ export class KeptLoad implements AsyncDisposable {
   add({ microCpus, memoryBytes, diskPermille, tasks }: NodeLoad): void {
     const step = Math.floor(this.#deps.clock.nowMs() / WRITE_MS)
     if (this.#pending?.step !== step) {
-      // While a disk hangs, steps are dropped and do not pile up.
+      // While the previous write still hangs, the finished interval's sums are dropped, so that writes do not pile up.
       if (!this.#isWriting) void this.#write()
       this.#pending = new LoadSums(step)
       this.#keys.clear()
@@ -105,6 +105,7 @@ export class KeptLoad implements AsyncDisposable {
   }
 }
 
+/** Converts the number of a WRITE_MS interval to the number of the file's time step that contains it. */
 function stepIn({ stepMs }: RingFile, { step }: LoadSums): number {
   return Math.floor((step * WRITE_MS) / stepMs)
 }

@@ -19,6 +19,7 @@ export interface TaskReading extends CgroupUsage {
 export interface LoadSamplerDeps {
   readonly host: () => CgroupUsage
   readonly tasks: () => readonly TaskReading[]
+  /** The used fraction of the disk, from 0 to 1. */
   readonly disk: () => Promise<number>
   readonly kept: Pick<KeptLoad, 'add' | 'history'>
   readonly clock: Clock
@@ -31,7 +32,7 @@ interface SampledTask {
   cpuUs: number
 }
 
-/** Samples this host and its tasks every 10 s. It keeps an hour in memory, and KeptLoad the rest. */
+/** Samples this host and its tasks every 10 s. It keeps an hour in memory; KeptLoad stores longer history on disk. */
 export class LoadSampler {
   readonly #deps: LoadSamplerDeps
   readonly #host = new SampleRing(3)
@@ -66,7 +67,10 @@ export class LoadSampler {
     }
   }
 
-  /** The newest sample, and this host's share in the last hour of each key. Any `node:` key means this host. */
+  /**
+   * The newest sample, and for each key (`cluster`, `node:ID`, `service:ID`, `task:ID`) its usage on this host in the
+   * last hour. Any `node:` key means this host.
+   */
   lastHour(keys: readonly string[]): NodeLoadAnswer {
     const history = keys.flatMap((key): readonly (readonly [string, LoadSeries])[] => {
       const rings = this.#ringsOf(key)

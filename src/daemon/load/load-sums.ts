@@ -1,6 +1,7 @@
 import { crc32c } from '../../platform/storage/crc32c.ts'
 import { sha256 } from '../../system/sha256.ts'
 
+/** Size of a slot in the on-disk ring buffer, which holds the sums of one time step. */
 export const SLOT_BYTES = 8_192
 /** Checksum, number of the step, samples, services, and the host's three sums: four bytes each. */
 const HEAD_BYTES = 28

@@ -14,7 +14,7 @@ export interface SwarmSources {
 }
 
 const NODE_STATES = ['unknown', 'down', 'ready', 'disconnected']
-/** Object kinds with a single gauge, and its name. */
+/** The object kinds that are counted without states, each with the plural used in its gauge's name. */
 const TOTALS: Readonly<Record<string, string>> = {
   service: 'services',
   network: 'networks',

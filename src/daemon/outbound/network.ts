@@ -22,7 +22,10 @@ export class Network {
   /** Cached TLS context. Parsing the host's CA bundle costs more than a handshake. */
   #trust: { readonly roots: string; readonly context: SecureContext } | undefined
 
-  /** @param isMessageOutdated called once a connection is open; if it returns true, `connect` fails */
+  /**
+   * @param isMessageOutdated whether the alert to be sent has become outdated. It is called once a connection is open;
+   * if it returns true, `connect` fails
+   */
   constructor({ proxies, roots }: NetworkSettings, isMessageOutdated?: () => Promise<boolean>) {
     this.#isMessageOutdated = isMessageOutdated
     this.proxies = proxies

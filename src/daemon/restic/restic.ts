@@ -62,6 +62,7 @@ interface ResticRunOptions extends ResticWorkdirContents {
 
 /** Runs restic against one repository, and stops it early when it stalls or keeps retrying. */
 export class Restic {
+  /** The dependencies for running restic on this machine. The repository's server is in `settings`. */
   readonly host: ResticDeps
   readonly settings: BackupSettings
   #whyTooOld: Promise<string | undefined> | undefined

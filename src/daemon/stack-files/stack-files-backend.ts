@@ -16,6 +16,7 @@ export function createStackFilesBackend(
       describeImage(image, AbortSignal.any([signal, AbortSignal.timeout(REGISTRY_TIMEOUT_MS)])).catch(() => undefined),
   })
   return {
+    // Neither touches a file: `write` exports a stack as Compose text, and `read` converts such text to a request.
     write: async (name, signal) => (await import('./stack-files.ts')).exportStackFile(name, sources(signal)),
     read: async (name, text, signal) => (await import('./stack-files.ts')).readStackFile(name, text, sources(signal)),
   }

@@ -29,7 +29,10 @@ export async function exportStackFile(name: string, sources: StackFileSources): 
   return (await runningFile(running)).text
 }
 
-/** The request that deploys a text, without access to this host's files. @throws ShoalError `bad-stack-file` */
+/**
+ * Converts the text of a Compose file to a deploy request, without access to this host's files.
+ * @throws ShoalError `bad-stack-file`
+ */
 export async function readStackFile(name: string, text: string, sources: StackFileSources): Promise<LoadedStackFile> {
   const model = await loadStackText(text)
   const { request, resolveImage, warnings } = convertStack({ stack: name, model, isShoal: true })
@@ -68,6 +71,7 @@ function withImageOf(edited: ServiceSpec, spec: ServiceSpec): ServiceSpec {
 }
 
 async function runningStack(name: string, { control: backend, signal }: StackFileSources): Promise<RunningStack> {
+  // control() gives errors Docker's "rpc error: …" prefix.
   const [services, networks] = await Promise.all([
     control(backend.list('service', { label: [`${STACK_LABEL}=${name}`] }, signal)),
     control(backend.list('network', {}, signal)),

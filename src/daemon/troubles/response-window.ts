@@ -13,7 +13,10 @@ export interface ProxyCounters {
   readonly figures: () => Promise<ProxyStats | undefined>
 }
 
-/** The responses of this node's HTTP ingress in the last half minute. Routes are read only while there are errors. */
+/**
+ * Counts the responses of this node's HTTP ingress in the last half minute. Per-route statistics are read only while
+ * there are errors, or while the leader watches a service.
+ */
 export class ResponseWindow {
   readonly #proxy: ProxyCounters
   #errors = 0

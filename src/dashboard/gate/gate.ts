@@ -45,7 +45,7 @@ export interface Access {
   readonly status: number
   /** Absent: refused. */
   readonly visitor?: Pick<Visitor, 'name' | 'role'>
-  /** The request had a token that is not valid. */
+  /** Set if a refused request had an API token, with the token's name if that is known. */
   readonly token?: { readonly name: string | undefined }
 }
 

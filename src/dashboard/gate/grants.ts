@@ -1,4 +1,4 @@
-/** Links and session keys are signed grants, so each manager accepts them and stores no session. */
+/** Sign-in links and session keys are signed grants, so each manager accepts them and stores no session. */
 import { timingSafeEqual } from 'node:crypto'
 import type { ApiRole } from '../../api/dashboard/access.ts'
 import type { StackScope } from '../../api/swarm/stack-scope.ts'
@@ -9,8 +9,8 @@ export interface Grant {
   readonly role: ApiRole
   readonly untilMs: number
   /**
-   * Ids of the records whose removal revokes the grant: an invitation, trusts, or the single sign-on. Links from
-   * version 0.1.0 have none.
+   * Ids of the records whose removal revokes the grant: an invitation or API token, trust rules for OIDC tokens, or the
+   * single sign-on. Links from version 0.1.0 have none.
    */
   readonly ids?: readonly string[]
   readonly stacks?: StackScope

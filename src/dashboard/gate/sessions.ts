@@ -1,7 +1,7 @@
 import type { ApiRole, Session } from '../../api/dashboard/access.ts'
 import type { StackScope } from '../../api/swarm/stack-scope.ts'
 
-/** The holder of a session key. */
+/** The holder of a session key or an API token. */
 export interface Visitor {
   readonly name: string
   readonly role: ApiRole
@@ -14,12 +14,12 @@ export interface Visitor {
   onEnd(end: () => void): () => void
 }
 
-/** The source of a gate's sessions. Both methods throw ShoalError `unavailable` while they cannot decide. */
+/** The source of a gate's sessions. open() and find() throw ShoalError `unavailable` while they cannot decide. */
 export interface Sessions {
-  /** Exchanges a link's token for a session; undefined for a token that is not valid. */
+  /** Exchanges the token of a sign-in link for a session; undefined if it is not valid. */
   open(token: string): Session | undefined
-  /** Undefined for a key that is not valid. */
+  /** Looks up a session key or an API token; undefined if it is not valid. */
   find(key: string): Visitor | undefined
-  /** The name of a token that has expired or was revoked, as far as it is known. */
+  /** The name of an API token, even an expired or revoked one, if it is known. */
   nameOfToken?(token: string): string | undefined
 }

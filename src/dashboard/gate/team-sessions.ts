@@ -12,7 +12,9 @@ const EXPIRY_RECHECK_MS = 60_000
 const TOKEN_NAMES_MAX = 10_000
 
 interface Credentials {
+  /** The key that signs sign-in links and session keys. */
   readonly key: Uint8Array
+  /** Ids of all stored credentials. A grant that names any other id is revoked. */
   readonly ids: ReadonlySet<string>
   /** By digest, so that the time of a lookup reveals nothing about a token. */
   readonly tokens: ReadonlyMap<string, Grant>
@@ -41,6 +43,7 @@ export class TeamSessions implements Sessions {
     for (const recheck of [...this.#rechecks]) recheck()
   }
 
+  /** Exchanges the token of a sign-in link for a session. */
   open(token: string): Session | undefined {
     const { key } = this.#requireCredentials()
     const grant = this.#valid(readGrant(key, 'link', token))
@@ -50,6 +53,7 @@ export class TeamSessions implements Sessions {
     return { Key: signGrant(key, 'session', rest), Name: grant.name, Role: grant.role }
   }
 
+  /** @param key a session key or an API token */
   find(key: string): Visitor | undefined {
     const grant = this.#grantOf(key)
     if (grant === undefined) return undefined

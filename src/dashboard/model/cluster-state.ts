@@ -20,7 +20,7 @@ const HISTORY_MS = 3_600_000
 const FAILED = new Set(['failed', 'rejected', 'orphaned'])
 const ENDED = new Set([...FAILED, 'complete', 'shutdown', 'remove'])
 
-/** The states that the page tells apart, each with a shape of its own. */
+/** The task states that the page tells apart, each with its own icon. */
 export type Phase = 'running' | 'starting' | 'pending' | 'failed' | 'ended' | 'unknown'
 
 export interface Task {
@@ -31,11 +31,14 @@ export interface Task {
   readonly state: string
   readonly phase: Phase
   readonly hasEnded: boolean
+  /** The task is meant to run. */
   readonly isWanted: boolean
+  /** The task has its service's current spec. */
   readonly isCurrent: boolean
   readonly isOutOfMemory: boolean
   readonly isOutOfRotation: boolean
   readonly createdMs: number
+  /** When the task entered its state. */
   readonly sinceMs: number
   readonly error: string
   readonly reservedCpus: number
@@ -47,7 +50,7 @@ export class ClusterState {
   info: LiveInfo | undefined
   stale: NonNullable<LiveMessage['stale']> | undefined
   hasRows = false
-  /** Counts changes of the rows. */
+  /** Counts changes of the rows: the nodes, services and tasks. */
   revision = 0
   readonly nodes = new Map<string, NodeRow>()
   readonly services = new Map<string, ServiceRow>()

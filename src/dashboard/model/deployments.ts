@@ -55,7 +55,7 @@ function deploymentOf(revision: Revision, all: readonly Revision[]): Deployment 
   }
 }
 
-/** Who made a revision. Rollbacks and restores, which have a message, copy an earlier `Origin`, so it is ignored. */
+/** Who made a revision. `Origin` is ignored for rollbacks and restores (which have a `Message`): they only copy it. */
 function personOf({ Client, Cause, Message, Origin }: Revision): string {
   if (revisionCause({ Cause, Message }) === 'automatic-rollback') return ''
   return dashboardPersonOf(Client) ?? (Message === '' ? (Origin?.Person ?? '') : '')

@@ -57,13 +57,13 @@ export interface ServiceFacts {
 export interface HealthContext {
   readonly nodes: ReadonlyMap<string, NodeRow>
   readonly nowMs: number
-  /** The rows may be out of date: there is no leader, or no connection. */
+  /** The page's data may be out of date: there is no leader, or no connection. */
   readonly isStale: boolean
-  /** The rows are those of a worker, which does not know the replicas on other nodes. */
+  /** The data comes from a worker, which does not know the replicas on other nodes. */
   readonly isPartial: boolean
 }
 
-/** Decides a service's health for all views. Only `healthy` is green. Stale rows can show a fault, but not health. */
+/** Decides a service's health for all views. Only `healthy` is green. Stale data can show a fault, but not health. */
 export function serviceHealth(facts: ServiceFacts, context: HealthContext): Health {
   const { service, slots, wanted, running } = facts
   const troubles = facts.troubles.filter(({ IsEvent, Kind }) => !IsEvent && !ADVISORY_KINDS.includes(Kind))
@@ -77,6 +77,7 @@ export function serviceHealth(facts: ServiceFacts, context: HealthContext): Heal
     return { level, reason: reason + updateNote(service), slot }
   }
   const withoutFault = (level: HealthLevel): Health => ({ level: context.isStale ? 'unknown' : level, reason: '' })
+  // `hasRuns` marks a job or a scheduled service, whose tasks are expected to exit.
   if (service.hasRuns)
     return isFaulty ? withFault('failing') : withoutFault(running > 0 ? 'healthy' : restingLevel(facts))
   if (wanted === 0) return withoutFault(restingLevel(facts))

@@ -52,7 +52,7 @@ export interface Overview {
   readonly slots: ReadonlyMap<string, Slot>
 }
 
-/** @param isStale see HealthContext */
+/** @param isStale the state may be out of date: there is no leader, or no connection */
 export function overviewOf(
   state: ClusterState,
   nowMs: number,
@@ -128,12 +128,14 @@ function isLive({ task }: Slot): boolean {
 /** The slots that have a task to run, and those that should have one: not those that were scaled away or drained. */
 function replicasOf(service: ServiceRow, all: readonly Slot[], context: HealthContext): Slot[] {
   const live = all.filter(isLive)
+  // A worker knows only its own tasks, so it cannot tell which replicas are missing.
   if (context.isPartial) return live
   const dead = all.filter(
     slot => !isLive(slot) && (slot.failures.length > 0 || (!slot.task.hasEnded && isLost(slot.task, context))),
   )
   if (service.replicas !== undefined) return [...live, ...dead.slice(0, Math.max(0, service.replicas - live.length))]
-  // A global service's replica on a down node counts as missing only if the service has no live replica.
+  // A global service's replica on a down node counts as missing only if the service has no live replica, and is no job
+  // or scheduled service (`hasRuns`).
   const countsAsMissing = ({ task }: Slot): boolean =>
     isLost(task, context)
       ? live.length === 0 && !service.hasRuns
@@ -141,7 +143,7 @@ function replicasOf(service: ServiceRow, all: readonly Slot[], context: HealthCo
   return [...live, ...dead.filter(countsAsMissing)]
 }
 
-/** Replicas that have finished their work are not wanted any more. */
+/** The desired number of replicas, without those that have finished their work. */
 function wantedOf({ replicas, hasRuns }: ServiceRow, shown: readonly Slot[], completed: number): number {
   if (hasRuns || replicas === undefined) return shown.length
   return Math.min(replicas, Math.max(shown.length, replicas - completed))

@@ -17,7 +17,7 @@ export interface RouteSummary {
   readonly serverErrors: number
 }
 
-/** Summarizes the routes: unavailable ones first, then by number of server errors, then by name. */
+/** Summarizes the HTTP ingress routes: unavailable ones first, then those with the most server errors. */
 export function routeSummaries(
   { Routes, Certificates }: IngressStatus,
   all: IngressTraffic | undefined,

@@ -13,7 +13,7 @@ export interface Consumer {
   readonly isOutdated: boolean
 }
 
-/** The services that mount any version of a secret or config, by name. */
+/** The services that mount any version of a secret or config, sorted by name. */
 export function consumersOf(
   kind: 'secret' | 'config',
   { ID, Spec }: Secret,
@@ -39,7 +39,10 @@ export function isManaged({ Spec }: Secret): boolean {
   return MANAGED_PREFIXES.some(prefix => Spec?.Name?.startsWith(prefix))
 }
 
-/** Whether a rotation leaves the service alone, because an update would run a job or a migration again. */
+/**
+ * Whether an update would rerun the service: a job or scheduled service (`hasRuns`), or a completed migration. A
+ * rotation skips these.
+ */
 export function wouldRunAgain(summary: ServiceSummary | undefined): boolean {
   return summary !== undefined && (summary.service.hasRuns === true || summary.completed > 0)
 }

@@ -49,6 +49,8 @@ function serviceGroup(summary: ServiceSummary): readonly TroubleGroup[] {
   const { service, health, running, wanted, troubles } = summary
   const worst = troubles.find(({ Severity }) => Severity === 'critical') ?? troubles[0]
   const serviceFields = { key: service.id, troubles, summary }
+  // Prefer the trouble's title where a replica count says little: the health shows no fault, no replica is missing, or
+  // it is a job or scheduled service (`hasRuns`).
   const isTroubleClearer = health.reason === '' || running >= wanted || service.hasRuns
   if (worst !== undefined && isTroubleClearer)
     return [{ ...groupOfOne(worst), ...(health.level === 'failing' && classFields('critical')), ...serviceFields }]

@@ -20,7 +20,7 @@ export interface Dashboard {
   readonly troubles: Polled<TroublesJson>
   /** The troubles and the unhealthy services, worst first. */
   readonly troubleGroups: readonly TroubleGroup[]
-  /** The rows may be out of date: there is no leader, or no connection. */
+  /** `state` may be out of date: there is no leader, or no connection. */
   readonly isStale: boolean
   /** The time range that the user has chosen for the charts. */
   readonly range: LoadRange
@@ -47,7 +47,10 @@ export function useHasRole(role: Role): boolean {
   return state.info?.role === 'manager' && ROLES.indexOf(session.Role) >= ROLES.indexOf(role)
 }
 
-/** Subscribes to load samples while the view is shown. Call it at most once per view. */
+/**
+ * Subscribes to resource usage while the view is shown: the newest sample for the keys in `latest`, and also a time
+ * series for those in `history`. Call it at most once per view.
+ */
 export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[], onlyRange?: LoadRange): void {
   const { feed, range: chosen } = useDashboard()
   const range = onlyRange ?? chosen

@@ -161,6 +161,7 @@ export function Edit({
   )
 }
 
+/** `service` is the dashboard's summary, and `whole` the full service object from the API. */
 function EditDialog({ service, whole: { Spec, Version } }: ServiceProps & { readonly whole: Service }): VNode {
   const { session } = useDashboard()
   const { ContainerSpec, Resources } = Spec?.TaskTemplate ?? {}

@@ -65,6 +65,7 @@ export function RollBackStack({ stack, newest, revision, onChange }: RollBackPro
 
 interface RemoveProps {
   readonly stack: StackSummary
+  /** Set if the stack is deployed from a git repository that it follows. */
   readonly follow: FollowJson | undefined
 }
 

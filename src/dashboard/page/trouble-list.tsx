@@ -31,6 +31,7 @@ export function TroubleLines({ lines }: { readonly lines: readonly VNode[] }): V
 interface LineProps extends Children {
   readonly title: string
   readonly isSevere: boolean
+  /** Serving and wanted replicas, such as `0/3`. */
   readonly figure?: string
   readonly reason?: string
   /** Shown at the end of the line, such as the trouble's age. */

@@ -52,8 +52,8 @@ export const operator = (action: string): RouteRule => ({ role: 'operator', acti
 export const admin = (action: string): RouteRule => ({ role: 'admin', action })
 
 /**
- * The decision for each route of src/http, by its declaration. A route without a row is for admins alone, and fails a
- * test. Roles below admin must not see environment values, commands, users' labels of services and containers, the
+ * The access rule of each route of src/http, by method and path. A route without a rule is for admins alone, and fails
+ * a test. Roles below admin must not see environment values, commands, users' labels of services and containers, the
  * contents of configs, join tokens or credentials.
  */
 export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {

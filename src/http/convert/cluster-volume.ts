@@ -69,7 +69,7 @@ export function clusterVolumeToJson(volume: ClusterVolume): VolumeJson {
     Mountpoint: '',
     Scope: 'global',
     CreatedAt: meta.CreatedAt,
-    // Shoal's additions are in the one field whose content the docker CLI does not drop.
+    // Shoal's additions are in the one field whose content the docker CLI does not drop. some() is Go's `omitempty`.
     Status: some({
       ...(volume.isRemoved && { Deleting: true }),
       ...(errors.length > 0 && { Error: [...new Set(errors)].join('; ') }),

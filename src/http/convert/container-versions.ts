@@ -5,7 +5,10 @@ import type { ClientVersion } from '../server/client-version.ts'
 const SHORT_ID_LENGTH = 12
 const PREDEFINED = ['default', 'bridge', 'host', 'none']
 
-/** Adjusts a host configuration to the defaults of the client's API version. */
+/**
+ * Adjusts a host configuration to the defaults of the client's API version. `writtenFor` decides which removed fields
+ * still apply: it can be older than `version` for clients that accept any version.
+ */
 export function hostConfigFor(
   given: HostConfig | undefined,
   { version, writtenFor }: ClientVersion,

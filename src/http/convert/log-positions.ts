@@ -14,6 +14,7 @@ export class LogPositions {
     return this.#last.size === 0
   }
 
+  /** Records the line. Returns false if it was seen before. */
   isNew(line: EncodedLine): boolean {
     // Timestamps are RFC 3339 in UTC with nine decimals, so the texts compare as times do.
     const { timestamp } = line
@@ -34,6 +35,7 @@ export class LogPositions {
     return false
   }
 
+  /** Call before resubscribing, so that the lines already seen with each stream's last timestamp are skipped. */
   expectRepeats(): void {
     for (const last of this.#last.values()) last.repeats = last.count
   }

@@ -1,6 +1,7 @@
 import type { TaskPlacement } from '../../api/engine/placement-json.ts'
 import type { ExplainPlacementResponse } from '../../api/generated/control.ts'
 
+/** Converts the explanation of a task's placement. A node's `lacks` are the scheduler filters that reject it. */
 export function placementToJson({ taskId, summary, nodes }: ExplainPlacementResponse): TaskPlacement {
   return {
     TaskID: taskId,

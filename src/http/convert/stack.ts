@@ -191,7 +191,7 @@ export function revisionToJson(revision: StackRevision): StackRevisionJson {
   }
 }
 
-/** Omits the large fields. */
+/** The stack's revisions, newest first, without the specs of their services, networks, secrets and configs. */
 export function stackRevisionsToJson({ revisions }: Stack): StackJson['Revisions'] {
   return revisions.toReversed().map(revisionHeadToJson)
 }

@@ -8,6 +8,8 @@ import { isRestarting } from '../../api/swarm/volume/volume-state.ts'
 type Attributes = Readonly<Record<string, string>>
 
 export function stickyVolumesToJson(list: ListVolumesResponse): StickyVolumeList {
+  // `loose` volumes would start empty on another node, `unused` ones have no record in the cluster, and `undecided`
+  // ones wait for a user to choose their data.
   const { volumes, hostnames, loose, unused, undecided } = list
   return {
     Volumes: volumes
@@ -36,6 +38,7 @@ export function volumeEvent(
     attributes: { name: volumeName(volume), 'node.name': volume.hostname, ...(reason && { reason }) },
   })
   const { moveFailure, copyFailure, missing } = volume
+  // A move or a take-over starts a new epoch of the data, and `origin` describes how it began.
   if (volume.epochAtMs !== old.epochAtMs) return event(old.move === undefined ? 'take-over' : 'move', volume.origin)
   if (moveFailure !== undefined && moveFailure.transferId !== old.moveFailure?.transferId)
     return event('move-failed', moveFailure.message)

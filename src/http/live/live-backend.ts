@@ -4,7 +4,10 @@ import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
 /** Sources of `GET /shoal/live`: this host's manager, or its agent on a worker. Streams are for the present role. */
 export interface LiveBackend {
   info(): Omit<LiveInfo, 'nowMs'>
-  /** The first value has `reset`; any later one may. */
+  /**
+   * Streams changes to the dashboard's nodes, services and tasks. The first value is a full snapshot (`reset`), and any
+   * later one may be.
+   */
   followRows(signal: AbortSignal): AsyncIterable<RowChanges>
   /** Encoded SubscribeLogsMessages, for readLogBatch(). */
   subscribeLogs(request: SubscribeLogsRequest, signal: AbortSignal): AsyncIterable<Uint8Array>

@@ -23,7 +23,7 @@ export interface ConnectionDeps {
   readonly clock: Clock
 }
 
-/** One open page and its subscriptions, which end with its socket. */
+/** The WebSocket connection of one open dashboard page, and its subscriptions, which end with the socket. */
 export class LiveConnection {
   readonly #socket: MessageSocket
   readonly #deps: ConnectionDeps

@@ -4,7 +4,7 @@ import type { Watcher } from './shared-watch.ts'
 /** Maximum characters queued for one page. Beyond that, the changes are dropped and the page gets all rows again. */
 export const BACKLOG_MAX = 1024 * 1024
 
-/** Sends rows to one page, one message at a time. */
+/** Sends the rows of nodes, services and tasks to one open dashboard page, one message at a time. */
 export class RowSender implements Watcher {
   readonly #socket: Pick<MessageSocket, 'send'>
   readonly #whole: () => string

@@ -48,7 +48,7 @@ export function auditRoutes(audit: Pick<AuditBackend, 'newest'>, others?: OtherM
 interface Page {
   readonly limit: number
   readonly offset: number
-  /** Absent: the newest entries, with a share for each kind. */
+  /** Absent: the newest entries, with a share for each kind of entry (admin, operator, other). */
   readonly untilMs?: number
 }
 

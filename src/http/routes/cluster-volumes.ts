@@ -50,6 +50,7 @@ export class ClusterVolumes {
   }
 
   async create(options: VolumeCreateOptions, signal: AbortSignal): Promise<Volume> {
+    // control() gives errors Docker's "rpc error: …" prefix.
     const { object } = await control(this.#backend.create('clustervolume', clusterVolumeSpecFromJson(options), signal))
     return clusterVolumeToJson(object)
   }

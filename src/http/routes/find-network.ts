@@ -78,7 +78,7 @@ export const SWARM_ID = /^[0-9a-z]{25}$/
 
 /**
  * Refuses services on a network of this host: the managers do not know it, and would read the name as an id prefix.
- * @param own names of networks that are created together with the services
+ * @param options `own` names the networks that are created together with the services, which are not checked
  * @throws ShoalError `network-of-host` (permission-denied)
  */
 export async function checkServiceNetworks(

@@ -8,7 +8,10 @@ import { route, type Route } from '../server/route.ts'
 
 const HISTORIES_MAX = 10
 
-/** This host's newest sample, and its share in the history of each key. */
+/**
+ * Returns this host's newest sample of resource usage, and for each key, such as `service:ID`, the history of its usage
+ * on this host.
+ */
 export type OwnLoad = (keys: readonly string[], range: LoadRange) => Promise<NodeLoadAnswer>
 
 /** Shoal extension: LoadMessages as JSON lines, for scripts. */

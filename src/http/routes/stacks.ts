@@ -51,7 +51,7 @@ export interface StackFilesBackend {
   read(name: string, text: string, signal: AbortSignal): Promise<LoadedStackFile>
 }
 
-/** Has room for the data of many secrets and configs in base64, a third larger than the managers' limit. */
+/** Size limit of a deploy request. It has room for many secrets and configs, which base64 makes a third larger. */
 const BODY_BYTES_MAX = 48 * 2 ** 20
 
 /** Shoal extension: stacks as objects. @param networks this host's local networks */
@@ -59,6 +59,7 @@ export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBacke
   const sources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
   return [
     route('GET', '/shoal/stacks', async ({ signal }) => {
+      // control() gives errors Docker's "rpc error: …" prefix.
       const [services, stacks] = await Promise.all([
         control(backend.list('service', { label: [STACK_LABEL] }, signal)),
         control(backend.list('stack', {}, signal)),

@@ -4,7 +4,10 @@ import { API_VERSION_MAX, olderOf, type ApiVersion } from './api-version.ts'
 /** On requests between nodes: the API version of the client's original request. */
 export const ASKED_VERSION_HEADER = 'x-shoal-api-version'
 
-/** Default for clients without a version: the newest one that still has all fields such clients read. */
+/**
+ * Upper limit of `writtenFor` for clients that name no version or accept any: the newest version that still has all
+ * fields such clients read.
+ */
 const UNVERSIONED_MAX: ApiVersion = { major: 1, minor: 50 }
 /** SDKs that request the daemon's newest version, whichever it is. */
 const TAKES_ANY_VERSION = /^(docker-sdk-python\/[0-7]\.|docker-compose\/1\.|ansible-community\.docker)/

@@ -1,4 +1,4 @@
-/** Format of a stream of JSON values, by content type. All but the last have one value per line. */
+/** Format of a stream of JSON values, by content type. All have one value per line; json-seq adds a separator. */
 export type LineFormat = 'application/json' | 'application/jsonl' | 'application/x-ndjson' | 'application/json-seq'
 
 const NEGOTIABLE: readonly LineFormat[] = ['application/jsonl', 'application/x-ndjson', 'application/json-seq']

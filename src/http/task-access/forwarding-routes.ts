@@ -20,7 +20,7 @@ import { isForwardable, splitExecId } from './task-routes.ts'
 import { errorFormatFor, withErrorAtEnd, type NodeConnection } from './output-error.ts'
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' }
-/** A prefix shorter than the 12 characters of `docker ps`, which are assumed to be unique. */
+/** Matches an id prefix that may be ambiguous: shorter than the 12 characters of `docker ps`, which count as unique. */
 const SHORT_ID_PREFIX = /^[0-9a-f]{1,11}$/
 const WEB_SOCKET = '/containers/{id}/attach/ws'
 
@@ -115,6 +115,7 @@ async function requestFor(route: Route, request: ApiRequest, id: string): Promis
 
 /** A node that was not upgraded yet refuses newer versions in the path, but ignores them in a header. */
 function versionFor({ version, writtenFor }: ApiRequest): { readonly prefix: string; readonly headers: Headers } {
+  // This client still reads fields that its version has removed. A request without a version gets them.
   if (!isSameVersion(version, writtenFor)) return { prefix: '', headers: {} }
   return {
     prefix: `/v${formatApiVersion(olderOf(version, API_VERSION_OF_ALL_NODES))}`,

@@ -95,7 +95,7 @@ function secretsFor(state: Survey, moves: readonly Move[], { stacks }: Selection
   return stacks.length === 0 ? state.docker.secrets : secretsOf(services, state)
 }
 
-/** Only the secrets of services that move are required. */
+/** Finds each secret's data, or `read` if a Docker task is to read it. Only those of moving services are required. */
 async function findSecretSources(state: Survey, moves: readonly Move[], options: AdoptOptions): Promise<SecretSources> {
   const required = moves.flatMap(({ services }) => secretsOf(services, state))
   const sources = new Map<string, Buffer | 'read'>()
@@ -130,6 +130,7 @@ async function adoptGroup(clusters: Clusters, planned: Move, deps: AdoptDeps): P
     const { docker } = await survey(clusters)
     const configs = docker.configs.filter(({ Spec }) => configNames(planned.services).includes(Spec?.Name ?? ''))
     await copyConfigs(clusters.shoal, configs)
+    // `all` is the services that move together.
     const places = { hosts: clusters.hosts, nodes: docker.nodes, all: planned.services }
     for (const service of planned.services) {
       await copyNetworks(clusters.shoal, service.networks)

@@ -7,8 +7,9 @@ const STATE_LABEL = 'shoal.adopt.state'
 const FORMAT = 1
 
 /**
- * Progress of a move. It decides which copy of the volumes is current: Docker's in `stopping` and `restarting`, Shoal's
- * in the other phases. The current copy switches only while no container of either engine uses the volumes.
+ * Progress of a move. To Shoal: `stopping` in Docker, `starting` in Shoal, `adopted`. Back: `returning` (stopping in
+ * Shoal), `restarting` in Docker. Docker's copy of the volumes is current in `stopping` and `restarting`, Shoal's in
+ * the other phases. The current copy switches only while no container of either engine uses the volumes.
  */
 export type Phase = 'stopping' | 'starting' | 'adopted' | 'returning' | 'restarting'
 

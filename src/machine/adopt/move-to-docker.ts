@@ -25,7 +25,7 @@ export async function moveToDocker(
   let record = await updateRecord(docker, move.record, await initialReturnState(clusters, move))
   if (record.phase === 'returning') {
     deps.report('  stopping the services in Shoal')
-    // A deployment to the wrong cluster may have started the services in Docker too.
+    // Park the Docker services (no tasks, no ports) again: a deployment to the wrong cluster may have started them.
     await parkInDocker(clusters, move.services)
     await removeFromShoal(clusters, record)
     await waitUntilStopped(clusters, 'shoal', move.services, deps)

@@ -46,6 +46,7 @@ export async function moveToShoal(clusters: Clusters, move: PreparedMove, deps: 
   deps.report(`${titleOf(move)} runs in Shoal (${Math.round((deps.clock.monotonicMs() - beganMs) / 1000)} s)`)
 }
 
+/** Creates the move's progress record, or bumps its version so that an earlier run fails at its next phase. */
 async function claim({ docker }: Clusters, { record, stacks, services, volumes }: Move): Promise<MoveRecord> {
   if (record !== undefined) return updateRecord(docker, record, {})
   const saved = services.map(({ id, name, replicas, ports, running }) => ({

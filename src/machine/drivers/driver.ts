@@ -19,7 +19,7 @@ export interface Quote {
   readonly description: string
   /** Such as `0.006 EUR/h`; absent: the provider does not say. */
   readonly price?: string | undefined
-  /** Absent: the machine exists, and nothing is ordered. */
+  /** What the new machine would run. Absent if the machine exists already, so that nothing is ordered. */
   readonly system?: { readonly architecture: Architecture; readonly image: string }
   /** Warnings for the user, for example that the size is deprecated. */
   readonly warnings?: readonly string[]

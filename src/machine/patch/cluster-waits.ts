@@ -111,7 +111,10 @@ async function underReplicatedServices(api: ApiClient): Promise<readonly Service
   )
 }
 
-/** @param mayBePending tasks without a node are not waited for */
+/**
+ * Describes a task that an under-replicated service still waits for; undefined if there is none.
+ * @param ignoresUnschedulable skips pending tasks that have an error, such as "no suitable node"
+ */
 async function describeStartingTask(
   api: ApiClient,
   excused: ReadonlySet<string | undefined>,

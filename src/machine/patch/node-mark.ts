@@ -53,7 +53,10 @@ export class NodeMark {
     return this.#mark.availability
   }
 
-  /** @throws ShoalError `machine-problems` if another run has taken the node over; so do the other methods */
+  /**
+   * Checks that this run still holds the lock.
+   * @throws ShoalError `machine-problems` if another run has taken the node over; so do the other methods
+   */
   async check(): Promise<void> {
     await this.#change(undefined)
   }

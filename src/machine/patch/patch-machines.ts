@@ -45,6 +45,7 @@ export async function patchMachines(
     }
     const members = known.membersOf(cluster)
     await using link = await ClusterLink.open(cluster, members, deps)
+    // Services that the patch does not wait for, because of ignored troubles.
     const excused = await link.try(api => findExcused(api, options.ignored))
     hasWork = (await patchCluster(chosen, members, options, { ...deps, ...options, link, excused })) || hasWork
   }

@@ -37,6 +37,7 @@ export async function patchAlone(patch: Patch, deps: MachineDeps): Promise<void>
 export async function patchNode(patch: Patch, nodeId: string, deps: WaitDeps): Promise<void> {
   await deps.link.avoid(patch.machine)
   const outages = await findOutages(deps.link, nodeId)
+  // The mark is a node label that locks the node for this run. Taking it pauses the node, unless it is drained.
   const mark = await NodeMark.take(deps.link, nodeId)
   await withUnfinishedNote(
     () =>
@@ -60,7 +61,8 @@ async function patchMarked(
   }
   let mustReboot: boolean
   try {
-    // Tasks that cannot move run on during the installation, and stop only for a reboot.
+    // Tasks that cannot move (`hasFixedTasks`) keep running during the installation, and stop only for a reboot. A node
+    // is never drained if no other takes tasks (`isAlone`).
     const isDrainedFirst = !isAlone && !hasFixedTasks && (patch.packages.length > 0 || willReboot(patch))
     if (isDrainedFirst) await drain()
     await mark.check()

@@ -30,6 +30,10 @@ export async function installUpdates(host: SshHost): Promise<string | undefined>
   return readUpdates(await host.run(withArguments(PACKAGE_MANAGER + SYSTEM_UPDATES, 'install'))).rebootReason
 }
 
+/**
+ * Parses the script's output: `update=` names a pending update, `changed=` a package installed since the boot, and
+ * `flag=` the reboot-required file.
+ */
 export function readUpdates(output: string): SystemUpdates {
   const valuesOf = (key: string): readonly string[] =>
     output

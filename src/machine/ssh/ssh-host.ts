@@ -22,7 +22,7 @@ const TIMEOUTS = [`ConnectTimeout=${CONNECT_SECONDS}`, 'ServerAliveInterval=15']
 const HOST_KEY_CHANGED = /REMOTE HOST IDENTIFICATION HAS CHANGED|has changed and you have requested strict checking/
 
 interface LoginOptions {
-  /** Only for a machine that a driver has just created or started. */
+  /** Accepts an unknown host key. Only for a machine that a driver has just created or started. */
   readonly isNew?: boolean
   /** Fail instead of asking for passwords. */
   readonly isBatch?: boolean
@@ -30,6 +30,7 @@ interface LoginOptions {
 
 interface Login {
   readonly user: string
+  /** The user is not root, so commands run through sudo. */
   readonly hasSudo: boolean
   readonly hostname: string
   /** The address at which the host accepted the connection. */
@@ -139,7 +140,7 @@ function stopMaster({ child, socket }: Master): void {
   if (socket !== undefined) rmSync(join(socket, '..'), { recursive: true, force: true })
 }
 
-/** The output up to the end of the greeting's line. */
+/** Reads the output up to the `shoal-login` line, in which the script GREETING describes the user and the host. */
 async function greetingOf(child: ChildProcessWithoutNullStreams, target: SshTarget): Promise<string> {
   let [stdout, stderr] = ['', '']
   return new Promise((resolve, reject) => {

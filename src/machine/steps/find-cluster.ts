@@ -49,7 +49,10 @@ export async function findCluster(
   return manager === undefined || swarm === undefined ? { name } : { name, existing: { manager, swarm, nodes } }
 }
 
-/** @throws ShoalError `machine-problems` if several are known */
+/**
+ * The name of the only known cluster, or the default name if none is known.
+ * @throws ShoalError `machine-problems` if several are known
+ */
 export function onlyCluster(known: KnownMachines): string {
   const names = known.clusters().map(({ name }) => name)
   if (names.length > 1)

@@ -39,6 +39,7 @@ export async function openPorts(
   if (peers.length < 2 || !peers.some(({ isNew }) => isNew)) return
   const ports = portsOf(cluster)
   let blocked = await probePorts(peers, ports)
+  // The hosts whose own firewall (`isLocal`) has dropped probes, rather than one on the way.
   const closed = peers.filter(peer => blocked.some(({ to, isLocal }) => to === peer && isLocal))
   if (mayOpenFirewall && closed.length > 0) {
     await onAll(closed, async peer => {

@@ -12,7 +12,7 @@ import { TEXT as REPACK } from '../scripts/repack.sh.js'
 
 const QUERY_INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} ${Version}', 'shoal']
 
-/** The packages that hosts get, by family and architecture. */
+/** Finds or builds Shoal's package for each family of distributions (apt or dnf) and architecture. */
 export class Packages implements Disposable {
   readonly #files: readonly string[]
   readonly #deps: MachineDeps
@@ -29,7 +29,7 @@ export class Packages implements Disposable {
     return this.#files.length > 0
   }
 
-  /** @throws ShoalError `machine-problems` unless there is a package, or `provide` can build one */
+  /** @throws ShoalError `machine-problems` unless there is a package, or `buildIfMissing` can build one */
   async check(architecture: string, family: Family = 'apt'): Promise<void> {
     if (this.#buildRoot(family) === undefined) await this.fileFor(architecture, family)
     else await this.#findOnce(architecture, family)
@@ -46,7 +46,7 @@ export class Packages implements Disposable {
 
   /**
    * Returns the matching `--package` file. Without that flag, tries in order: the working directory, this computer's
-   * installed Shoal (repacked), this version's release, and the package that `provide` has built.
+   * installed Shoal (repacked), this version's release, and the result of `buildIfMissing`.
    * @throws ShoalError `machine-problems`
    */
   async fileFor(architecture: string, family: Family = 'apt'): Promise<string> {

@@ -37,6 +37,7 @@ const BACKOFF = { baseMs: 1_000, maxMs: 10_000 }
 
 /** A join that continues in the background. */
 export interface BackgroundJoin {
+  /** This host's addresses in the cluster, and the manager to join through. */
   readonly place: JoinPlace
   /** Why the host has not joined yet. */
   readonly problem: string

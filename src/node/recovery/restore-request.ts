@@ -9,5 +9,6 @@ export interface RestoreRequest {
   readonly dataPathAddress: string
   /** How long to wait for workers before their tasks are replaced. */
   readonly workerGraceMs: number
+  /** A rehearsal: restores without alerts, schedules, followed stacks, backups and certificate orders. */
   readonly isTrial?: boolean | undefined
 }

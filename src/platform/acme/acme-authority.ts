@@ -106,6 +106,7 @@ export class AcmeAuthority implements CertificateAuthority {
     const client = await this.#open(account)
     if (provider !== undefined) {
       const [roots, all, url] = [await this.#roots(), await this.#proxies(), new URL(account.directory)]
+      // If this process reaches the CA without a proxy, so must lego: `none` is its NO_PROXY list.
       const proxies =
         (await proxyUnlessPrivate(url, all)) === undefined ? { ...all, none: `${url.hostname},${all.none ?? ''}` } : all
       return orderByLego(

@@ -22,7 +22,7 @@ export interface OrderDeps {
 
 /**
  * Takes one order from its creation to the certificate (RFC 8555, 7.4).
- * @param replacesId of the certificate that is renewed, if the authority has ARI
+ * @param replacesId the id of the certificate that is renewed, if the CA supports renewal information (RFC 9773)
  * @returns the chain in PEM
  */
 export async function runOrder(

@@ -62,7 +62,10 @@ export class IdleCollector implements AsyncDisposable {
   }
 }
 
-/** For work that knows when it has left much garbage. Leaves a large heap to V8, which collects it in steps. */
+/**
+ * Returns a function that runs a full collection, for callers that have just made much garbage. It skips a large heap,
+ * which V8 collects incrementally.
+ */
 export function smallHeapCollector(): () => void {
   let collect: (() => void) | undefined
   return () => {

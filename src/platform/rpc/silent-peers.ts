@@ -19,7 +19,10 @@ export class SilentPeers implements Disposable {
   readonly #checkMs: number
   #timer: Timer | undefined
 
-  /** @param checkMs only tests change it */
+  /**
+   * @param checkMs the interval between checks. Only tests change it: a silent check always counts as the default,
+   * ALIVE_NOTE_MS.
+   */
   constructor(silenceMaxMs: number, checkMs = ALIVE_NOTE_MS) {
     this.#silenceMaxMs = silenceMaxMs
     this.#checkMs = checkMs

@@ -241,7 +241,7 @@ async function* arrivals(call: ClientHttp2Stream): AsyncIterable<Buffer> {
   }
 }
 
-/** @param details base64 of a google.rpc.Status */
+/** @param code a gRPC status, such as 13 (INTERNAL) or 14 (UNAVAILABLE) @param details base64 of a google.rpc.Status */
 function failure(path: string, code: string, message: string, details?: string): ShoalError {
   const [kind, text] = [KINDS[code] ?? 'unavailable', `${path}: ${message}`]
   if (details === undefined) return new ShoalError(kind, 'peer-call-failed', text)

@@ -8,7 +8,7 @@ import { ERROR_TEXT_MAX, MESSAGE_BYTES_MAX, WINDOW_BYTES } from './rpc-limits.ts
 const HEADER_BYTES = 5
 /** Small messages are written together, up to this size. */
 const BATCH_BYTES = 64 * 1024
-/** Each line of a .dockerignore is a header. */
+/** The header limit is high, because builds send each pattern of a .dockerignore as gRPC metadata. */
 const HEADERS_MAX = 65_536
 const HEADER_LIST_BYTES_MAX = 8 * 1024 * 1024
 const SESSION_MEGABYTES_MAX = 256

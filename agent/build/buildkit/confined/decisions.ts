@@ -186,6 +186,7 @@ export function checkDeployerSolve(request: ControlSolveRequest): void {
 export function checkDeployerFrontend(request: FrontendSolveRequest): void {
   checkOptions(request.frontendOpt)
   checkFields(request, FRONTEND_FIELDS)
+  // `shoal up` names the resulting image in this option, so a request without it comes from another client.
   if (!request.frontendOpt[PUSHED_IMAGE_OPTION]) throw notForDeployers('another client', 'build with "shoal up"')
 }
 

@@ -31,7 +31,7 @@ import { solveFrontend } from './solve-frontend.ts'
 import { readSolveRequest } from './solve-request.ts'
 
 const SESSION_HEADER = 'x-docker-expose-session-uuid'
-/** The client's name for its folder, the same for each build. */
+/** The header with BuildKit's shared key, which identifies the client's context folder across builds. */
 const FOLDER_KEY_HEADER = 'x-docker-expose-session-sharedkey'
 const LABEL = 'org.mobyproject.buildkit.worker'
 const BUILDKIT_VERSION = { package: 'shoal', version: VERSION, revision: '' }
@@ -53,6 +53,7 @@ export interface BuildkitDeps {
 
 /** BuildKit's API, as `docker build`, buildx and Compose call it, on the daemon's builder. */
 export class BuildkitService {
+  /** Serves BuildKit builds that arrive by POST /build instead of gRPC. */
   readonly posted: PostedBuilds
   readonly #deps: BuildkitDeps & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
   readonly #history: BuildHistory

@@ -12,7 +12,7 @@ import type { BuildPolicy } from '../policy/build-policy.ts'
 import { BuildProgress } from './build-progress.ts'
 import type { SolveSettings } from './solve-request.ts'
 
-/** A client may ask for the progress a moment after the build has ended. */
+/** How long a finished build is remembered, since a client may ask for its progress a moment later. */
 const FORGET_MS = 30_000
 /** How long calls about a build wait for its Control.Solve, so that ids that never start do not leak state. */
 const START_TIMEOUT_MS = 30_000
@@ -25,6 +25,7 @@ export interface ClientBuild {
   /** The frontend that the client last requested, for the history. */
   frontend: string
   options: FrontendOptions
+  /** Imports steps from --cache-from, and collects them for --cache-to. */
   exchange: CacheExchange | undefined
   policy: BuildPolicy | undefined
   /** What the client grants the build with --allow. */

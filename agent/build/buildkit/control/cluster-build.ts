@@ -46,8 +46,8 @@ interface ClusterDeps {
 }
 
 /**
- * Extra request fields that make a build for the cluster find pushed images and record its inputs. Empty for other
- * builds.
+ * Extra request fields for a build for the cluster, whose result the managers store: FROM can use pushed images, and
+ * the inputs are recorded. Empty for other builds. `text` is the Dockerfile.
  */
 export function clusterRequest(
   { options, text }: { readonly options: FrontendOptions; readonly text: string },

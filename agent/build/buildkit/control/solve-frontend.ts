@@ -33,6 +33,7 @@ export interface SolveDeps {
   readonly findPushedImage?: FindPushedImage | undefined
   readonly confined?: Confined | undefined
 }
+/** `terms` holds the settings of the build's Control.Solve request. */
 type CallDeps = SolveDeps & { readonly build: ClientBuild; readonly terms: SolveSettings; readonly client: BuildClient }
 
 /** Builds a Dockerfile, answers a subrequest about it, or opens a source whose files the client wants to read. */
@@ -50,6 +51,7 @@ export async function solveFrontend(
   const client = await sessions.find(settings.session, signal)
   const call = { ...given, build, terms: settings, client }
   const policy = await policyOf(request, call)
+  // Finds the client session that serves a local folder, if the source policy allows that folder.
   const ownerOf = async (folder: string): Promise<BuildClient> => {
     await policy?.check({ identifier: `local://${folder}`, attrs: {} })
     const id = frontendOpt[`local-sessionid:${folder}`]

@@ -39,6 +39,7 @@ export function readSolveRequest(request: ControlSolveRequest, allowed: readonly
   if (request.proxyNetwork) throw notSupported('a proxy for the network of steps (ProxyNetwork)')
   if (compatibilityVersion !== 0 && compatibilityVersion !== COMPATIBILITY_VERSION)
     throw notSupported(`compatibility-version ${compatibilityVersion}`)
+  // The `old…` fields are BuildKit's deprecated forms of the exporter and cache options.
   const exporters =
     request.exporters.length > 0 || oldExporter === ''
       ? request.exporters

@@ -54,7 +54,8 @@ export function checkDefinition(definition: LoadedDockerfile, request: BuildRequ
       })),
     })),
   )
-  // The builder finds mistakes within stages itself, when it has their base images.
+  // `refusal` is the error that fails the build right away. It excludes mistakes within stages, which the builder finds
+  // itself once it has their base images.
   if (refusal === undefined) return
   const line = refusal.message === error?.message ? error.location.ranges[0]?.start.line : undefined
   throw line === undefined ? refusal : new StepError(refusal, line)

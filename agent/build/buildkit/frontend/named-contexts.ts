@@ -15,7 +15,10 @@ export interface NamedContextDeps extends MainContextDeps {
   readonly layouts: ReadonlyMap<string, string>
 }
 
-/** What `--build-context` and the links of a bake file give a build. @throws `not-supported`, `invalid-reference` */
+/**
+ * Parses the named contexts of `--build-context` or a bake file's `contexts`.
+ * @throws `not-supported`, `invalid-reference`
+ */
 export function readNamedContexts(options: FrontendOptions, deps: NamedContextDeps): ReadonlyMap<string, NamedContext> {
   const contexts = new Map<string, NamedContext>()
   for (const [option, value] of Object.entries(options)) {

@@ -20,13 +20,13 @@ export interface FolderDeps {
   readonly ownerOf: (folder: string) => Promise<BuildClient>
   readonly engine: Pick<BuilderParts, 'store' | 'kernel' | 'registry'>
   readonly builder: Pick<Builder, 'folders'>
-  /** The client's name for its folder, the same for each build; '' for none. */
+  /** BuildKit's shared key, which identifies the client's context folder across builds; '' for none. */
   readonly folderKeyOf: (client: BuildClient) => string
   readonly openAgent: BuildRequest['openAgent']
   readonly readSecret: BuildRequest['readSecret']
 }
 
-/** Copies files of the client into a folder, which is kept for the next build if the client has a name for it. */
+/** Copies files of the client into a folder, which is kept for the next build if the client has sent a shared key. */
 export async function openClientFolder(
   request: FilesRequest,
   { ownerOf, engine, builder, folderKeyOf }: Pick<FolderDeps, 'ownerOf' | 'engine' | 'builder' | 'folderKeyOf'>,

@@ -25,6 +25,7 @@ export async function readDefinition(
   const step = build.progress.begin(`[internal] load build definition from ${name}`)
   try {
     const [names, dockerfileIgnoreName] = [spellingsOf(name), `${name}${IGNORE_FILE}`]
+    // ownerOf() finds the client session that serves the named folder.
     const sender = folderSender(await ownerOf('dockerfile'), 'dockerfile', signal)
     using files = await SmallFiles.open(sender, [...names, dockerfileIgnoreName])
     const text = await readText(files, names.find(each => files.sizeOf(each) !== undefined) ?? name)

@@ -55,6 +55,7 @@ export class BuildPolicy implements SourcePolicy {
     return isLocal && pinned === `${fullName(named)}@${digest}` ? named : pinned
   }
 
+  /** Checks a URL or git address. @returns the address to fetch, which the policy may have rewritten */
   async address(given: RemoteAddress): Promise<RemoteAddress> {
     const source = sourceOfAddress(given)
     const decided = await this.#decide(source)

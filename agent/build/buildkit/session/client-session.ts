@@ -44,7 +44,7 @@ export class ClientSessions {
     this.#clock = clock
   }
 
-  /** @param folderKey the client's name for its folder, the same for each build; '' for none */
+  /** @param folderKey BuildKit's shared key, which identifies the client's context folder across builds; '' for none */
   add(id: string, client: BuildClient & Disposable, folderKey: string): void {
     this.#folderKeys.set(client, folderKey)
     this.#open.set(id, client)

@@ -33,6 +33,9 @@ export function selectionOf({ includes = [], excludes = [], paths = [] }: Partia
   return { includes, excludes, paths: clean.has('') ? [] : [...clean].sort() }
 }
 
+/**
+ * Returns a function that asks the client to send a folder: first its listing, then the contents of requested files.
+ */
 export function folderSender(client: BuildClient, folder: string, signal: AbortSignal): FolderSender {
   return ({ includes, excludes, paths }, onListed) => {
     const metadata = {

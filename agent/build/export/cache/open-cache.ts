@@ -16,6 +16,7 @@ const PLATFORMS_MAX = 32
 
 /** The steps of one cache image, and a way to fetch their layers. */
 export interface OpenCache {
+  /** Each step's layer by its cache key; null if the step changed no file. */
   readonly steps: ReadonlyMap<string, string | null>
   /** Brings a layer to this host, verified by its digest. The caller has pinned it. */
   readonly fetch: (layer: string) => Promise<void>

@@ -31,8 +31,8 @@ export interface BindSourcesOptions {
 
 /**
  * Resolves the sources of bind mounts. Stacks mount Docker's socket and data root to reach the engine; if no dockerd
- * runs, they get ours instead. Once an adoption has begun, the data root is redirected too, since dockerd's copies are
- * stale.
+ * runs, they get ours instead. Once `swarm adopt` has begun to move stacks here, the data root is redirected even while
+ * dockerd runs, since its copies are stale.
  */
 export class BindSources {
   readonly #options: BindSourcesOptions

@@ -1,12 +1,16 @@
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import type { HostFacts } from './host-facts.ts'
 
-/** Older clients send KernelMemory, which current kernels count towards the memory limit. */
+/**
+ * The HostConfig that a client requests. Older clients send KernelMemory, which current kernels count towards the
+ * memory limit.
+ */
 export type Asked = Partial<HostConfig> & { readonly KernelMemory?: number }
 
 /** A limit that the kernel does not support. The container starts without it, and the client gets a warning. */
 export interface DiscardedLimit {
   readonly warning: string
+  /** The HostConfig fields that replace the requested ones. */
   readonly instead: Asked
 }
 

@@ -43,7 +43,10 @@ export function cgroupWrites(
   return [...writes, ...deviceWrites(before, after, version)]
 }
 
-/** cgroup v1 refuses a memory limit above the memory+swap limit, so the latter is written first when it grows. */
+/**
+ * cgroup v1 refuses a memory limit above the memory+swap limit, so the latter is written first when it grows, unless
+ * memory was unlimited before.
+ */
 function memoryWrites(before: HostConfig, after: HostConfig, version: 1 | 2): readonly CgroupWrite[] {
   const limit = after.Memory ?? 0
   const memoryPlusSwap = after.MemorySwap ?? 0

@@ -81,7 +81,10 @@ export class ContainerProcesses {
     applyLimits(kernel, { cgroup: this.cgroupPath(container), cpuWeight }, before, after)
   }
 
-  /** To be called at the beginning of a start, so that the runtime does not wait for the kernel later (D-1110). */
+  /**
+   * Call early in a container's start. The first move into a cgroup waits for an RCU grace period; this triggers that
+   * wait in the background, so that the runtime is spared it (D-1110).
+   */
   prepare(): void {
     void this.#options.kernel.cgroups.prepareMove()
   }
@@ -118,6 +121,7 @@ export class ContainerProcesses {
         openStdin: record.config.OpenStdin === true,
         stdinOnce: record.config.StdinOnce === true,
         log,
+        // Descriptors that the container's monitor keeps open: our API socket, if the container mounts it.
         keeps: this.#options.binds.listenersIn(record.mounts),
         owner: input.userns === undefined ? undefined : rootOf(input.userns.ids),
       })

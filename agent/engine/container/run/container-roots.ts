@@ -34,6 +34,7 @@ export class ContainerRoots {
   mount(container: Container): Promise<string> {
     const mapped = this.mapped(container.record)
     const hasRun = container.state.status !== 'created'
+    // Whether the ID mapping has changed since the container last ran.
     const isMappedAnew = hasRun && !isDeepStrictEqual(container.record.ids, mapped?.ids)
     return this.#options.snapshotter.mount(container.id, this.layers(container), mapped, { isMappedAnew })
   }

@@ -29,16 +29,19 @@ export function readSecret({ hostConfig }: ContainerRecord, target: string): str
   return readOptionFile(source, 'otlp-headers-secret').toString()
 }
 
-/** The container's log plan; undefined if its log options are invalid, which its start has already reported. */
+/**
+ * The container's parsed log driver and options; undefined if they are invalid, which its start has already reported.
+ */
 export function validPlan(record: ContainerRecord): LogPlan | undefined {
   try {
+    // planned() only collects the arguments from the record; planLog() parses them.
     return planLog(...planned(record))
   } catch {
     return undefined
   }
 }
 
-/** The arguments of planLog(). */
+/** The container's log driver, log options and metadata, as the arguments of planLog(). */
 export function planned({ hostConfig, ...record }: ContainerRecord): Parameters<typeof planLog> {
   const { Type: type, Config } = hostConfig.LogConfig ?? {}
   return [type ?? 'json-file', Config ?? {}, loggedContainerOf(record)]

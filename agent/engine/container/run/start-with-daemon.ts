@@ -14,6 +14,7 @@ export interface StartWithDaemonOptions {
   readonly lifecycle: Lifecycle
   readonly volumes: LocalVolumes
   readonly tasks: TaskGroup
+  /** Limits how many containers start at once. */
   readonly turns: StartLimiter
 }
 
@@ -60,6 +61,7 @@ function findOne(table: ContainerTable, ref: string): ContainerRecord | undefine
 
 async function startOne(lifecycle: Lifecycle, container: Container, isLost: boolean): Promise<void> {
   const endedWithMachine = isLost || container.state.endedWithMachine === true
+  // `always` and `unless-stopped` start with the daemon. comesBack() tests the restart policy against the exit code.
   const shouldStart =
     startsWithDaemon(container.record) || (endedWithMachine && comesBack(container.record, container.state.exitCode))
   if (shouldStart) await lifecycle.startWithDaemon(container)

@@ -20,7 +20,10 @@ const ESCAPED = Uint8Array.from(
   (_, code) => ({ b: 8, f: 12, n: 10, r: 13, t: 9 })[String.fromCharCode(code)] ?? code,
 )
 
-/** Receives `bytes[from, to)`, which are valid only during the call. */
+/**
+ * Receives the text of one log entry, which may be only part of a line. `bytes[from, to)` is valid only during the
+ * call.
+ */
 export type OnPiece = (bytes: Buffer, from: number, to: number, isStderr: boolean, at: Moment) => void
 
 /**

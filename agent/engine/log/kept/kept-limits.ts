@@ -24,7 +24,10 @@ export interface KeptLimits {
   /** Folders count as files. */
   readonly filesMax: number
   readonly ageMs: number
-  /** A segment is closed at this size or age. Segments are deleted whole, so each is a small fraction of the limits. */
+  /**
+   * A segment (one file of the log archive) is closed at this size or age. Segments are deleted whole, so each is a
+   * small fraction of the limits.
+   */
   readonly segmentBytes: number
   readonly segmentMs: number
   readonly isDiskFull: boolean

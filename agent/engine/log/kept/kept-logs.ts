@@ -37,6 +37,7 @@ export interface KeptLogsOptions extends KeptLogSupport {
 
 interface PendingLog {
   readonly log: TaskLog
+  /** Cancels the compression, when the log is purged or the daemon stops. */
   readonly purged: AbortController
 }
 
@@ -45,7 +46,10 @@ export class KeptLogs {
   readonly #options: KeptLogsOptions
   readonly #archive: LogArchive
   readonly #waiting = new Set<PendingLog>()
-  /** Compresses one log at a time, in folder order, so that a segment's header can name the unfinished one. */
+  /**
+   * Compresses one log at a time, in the order of removal, because an archive file records only one log's progress for
+   * resuming.
+   */
   readonly #packing = new Mutex()
   #lastNumber = 0
   #isTrimming = false

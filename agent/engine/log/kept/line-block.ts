@@ -36,7 +36,7 @@ export class BlockBuilder {
   #second = 0
   #ns = 0
 
-  /** Adds the line `bytes[from, to)`, which has no line feed. */
+  /** Adds the line `bytes[from, to)`, which has no line feed. `isError` means that it went to stderr. */
   add(bytes: Buffer, from: number, to: number, isError: boolean, at: Moment): void {
     let gapNs = (at.second - this.#second) * SECOND_NS + at.ns - this.#ns
     // Lines with the same time stay in one block, so that their order does not depend on the order of blocks.

@@ -4,7 +4,7 @@ import { createDurably } from '../../../disk/durable-file.ts'
 import { EARLIEST, LATEST, type LineTime } from './line-time.ts'
 import { decodeHeader, encodeHeader, HEADER_BYTES, type Progress, type SegmentHeader } from './segment-format.ts'
 
-/** Encoded blocks of one container, in their order. */
+/** Encoded blocks of one container's log lines, in order, to be appended to a segment (one file of the log archive). */
 export interface Batch {
   readonly blocks: readonly Buffer[]
   readonly first: LineTime

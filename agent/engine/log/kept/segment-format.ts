@@ -92,7 +92,7 @@ export function decodeBlock(bytes: Buffer): StoredBlock | undefined {
   if (lengths?.whole !== bytes.length || crc32(bytes.subarray(CHECKED_FROM)) !== bytes.readUInt32LE(8)) return undefined
   const facts = decodeBlockMetadata(bytes)
   const frameAt = bytes.length - bytes.readUInt32LE(12)
-  // The marks are copied, since they are held longer than the frame.
+  // The marks (each line's time and stream) are copied, since they are held longer than the frame.
   return (
     facts && { ...facts, marks: Buffer.from(bytes.subarray(lengths.facts, frameAt)), frame: bytes.subarray(frameAt) }
   )

@@ -11,6 +11,7 @@ export interface GpuDemand {
   readonly ids: readonly string[]
   /** The least number of cards, including `ids`; Infinity for all cards of the node. */
   readonly count: number
+  /** The device option `shared=true`: the task does not need its cards exclusively. */
   readonly isShared: boolean
   /** The kind of generic resource, if the task reserves its cards as it would on Swarm. */
   readonly genericKind: string | undefined

@@ -38,6 +38,7 @@ export function coversNames(wildcard: HttpCertificate | undefined, nowMs: number
   return nowMs < wildcard.notBeforeMs + (wildcard.notAfterMs - wildcard.notBeforeMs) * WILDCARD_COVER_FRACTION
 }
 
+/** Whether the certificate was ordered from another CA. @param directory the URL of the current ACME directory */
 export function isFromOtherDirectory(certificate: HttpCertificate, directory: string): boolean {
   return (certificate.directory ?? directory) !== directory
 }

@@ -23,7 +23,8 @@ export interface HttpRoute {
   /** Never serve plain HTTP, not even before there is a certificate or behind a load balancer that terminates TLS. */
   readonly isHttpsOnly?: boolean
   /**
-   * The target for plain HTTP requests, if it differs from that of HTTPS. With `redirect`, it has the redirect's steps.
+   * The target for plain HTTP requests, if it differs from that of HTTPS. If `redirect` is set, its middlewares end in
+   * the redirect.
    */
   readonly plain?: HttpTarget
   readonly middlewares: HttpMiddlewares

@@ -51,7 +51,10 @@ function readOrigins(label: Label): readonly string[] {
   return origins
 }
 
-/** `*` becomes `asked`, because browsers take `*` literally in requests with credentials. */
+/**
+ * Returns a parser for the allowed methods or headers. `*` becomes `asked` (allow what the preflight request asks for),
+ * because browsers take `*` literally in requests with credentials.
+ */
 function readAllowed(spelling?: 'upper'): (label: Label) => Cors['methods'] {
   return label => {
     const names = readHeaderNames(label)

@@ -52,7 +52,7 @@ export class OwnLabelSet {
 
   /**
    * Returns the label `name`, if set.
-   * @throws ShoalError `invalid-spec` if it is absent, but a label in `refining` is set
+   * @throws ShoalError `invalid-spec` if it is absent, but this set has one of its `subOptions`
    */
   requireIfRefined(name: Name, refining: readonly Name[]): Label | undefined {
     const parent = this.label(name)

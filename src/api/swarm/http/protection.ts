@@ -151,7 +151,7 @@ function permitsExposure({ spec }: Service): boolean {
   return orReason(() => flagLabel(spec?.annotations?.labels ?? {}, DROPS_PROTECTION, false)) === true
 }
 
-/** Who serves each route once all services are ready. */
+/** The claims (a service and its route) that are served once all services are ready, grouped by host and path. */
 function servedByKey(
   { cluster, services }: RoutingState,
   routes: ServiceRoutes,
@@ -161,8 +161,8 @@ function servedByKey(
 }
 
 /**
- * The claims that now serve a removed route's content, grouped by host: its own, and each that its service has moved
- * to.
+ * The claims that now serve a removed route's content: one group for the route's host, and one for each host on which
+ * the application has a new route.
  * @param isSuccessor whether a claim leads to the same application
  */
 function heirsByHost(

@@ -62,6 +62,7 @@ export function certificateKey({ host }: HttpRoute): string {
   return `tls:${host}`
 }
 
+/** When a service got a route or certificate. `laterMs` lists only those that it got after `sinceMs`. */
 export function timeOf({ sinceMs, laterMs }: RouteTimes, key: string): number {
   return laterMs[key] ?? sinceMs
 }

@@ -12,7 +12,7 @@ import { isExposedByDefault, isHidden } from './traefik/exposure.ts'
 /** A time later than any stored one, for a change that is not stored yet. */
 export const NOT_YET_MS = Number.MAX_SAFE_INTEGER
 
-/** The routes of services, read once for each spec. */
+/** Parses the HTTP routes in services' labels, and caches the result for each spec. */
 export class ServiceRoutes {
   readonly #known = new WeakMap<ServiceSpec, HttpRoutes | string>()
   /** Caches whether a spec's routers are hidden in a cluster that requires `traefik.enable`. */
@@ -47,7 +47,7 @@ export class ServiceRoutes {
     return [...dashboardRoutes(dashboardOf(cluster)), ...services.flatMap(service => this.served(service, cluster))]
   }
 
-  /** The service as settleRoutes() needs it. */
+  /** The service's served routes and since when it has had them: the input for resolving conflicts between services. */
   claimant(service: Service, cluster: Cluster | undefined, isReady = true): Claimant {
     const { name = '', labels = {} } = service.spec?.annotations ?? {}
     const routes = this.served(service, cluster)
@@ -55,7 +55,10 @@ export class ServiceRoutes {
     return { id: service.id, name, routes, times, takesFrom: takesFromLabel(labels), isReady }
   }
 
-  /** Returns `next` with updated `routeTimes`, in which newly added routes are dated `nowMs`. */
+  /**
+   * Returns `next` with updated `routeTimes`, in which newly added routes are dated `nowMs`. In a conflict, the older
+   * route wins.
+   */
   withTimes(next: Service, before: Service, cluster: Cluster | undefined, nowMs: number): Service {
     const { routeTimes: _, ...rest } = next
     const routes = this.served(next, cluster)

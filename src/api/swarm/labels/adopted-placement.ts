@@ -4,8 +4,8 @@ import type { ServiceSpec } from '../../generated/specs.ts'
 import { FOLLOW_LABEL } from '../volume/volume-labels.ts'
 
 /**
- * Lists the added constraints, and FOLLOW_LABEL if that was added, separated by commas. The label has no `shoal.`
- * prefix, because managers reject unknown `shoal.` labels from deployers.
+ * Lists the added constraints, and FOLLOW_LABEL (whether volumes are sticky) if that was added, separated by commas.
+ * The label has no `shoal.` prefix, because managers reject unknown `shoal.` labels from deployers.
  */
 export const ADOPTED_PLACEMENT_LABEL = 'adopt.placement'
 

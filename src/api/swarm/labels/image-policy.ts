@@ -51,7 +51,10 @@ export function readImagePolicy(spec: ServiceSpec | undefined): ImagePolicy | un
   return { updates, range, everyMs, minAgeMs, window, image: followedImage(imageOf(spec), range) }
 }
 
-/** The range in the label of a service that updates itself; undefined for any other label. */
+/**
+ * The version range within which a service's image is updated automatically; undefined unless `shoal.update` is just a
+ * range.
+ */
 export function updatedRangeIn(labels: Labels): string | undefined {
   const read = orReason(() => ({ range: rangeOf(labels[IMAGE_POLICY_LABEL]?.trim().toLowerCase() ?? '', labels) }))
   return typeof read === 'string' ? undefined : read.range

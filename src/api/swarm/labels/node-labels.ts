@@ -3,7 +3,7 @@ import type { NodeAvailability } from '../../generated/specs.ts'
 /** Node labels that name a failure domain, in order of precedence. */
 const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'datacenter', 'region', 'rack']
 
-/** Label of the node that `shoal machine patch` works on: "AVAILABILITY,TIME". */
+/** Marks the node on which `shoal machine patch` is installing system updates: "AVAILABILITY,TIME". */
 export const PATCH_LABEL = 'shoal.patch'
 /** A patch that has taken longer than this counts as interrupted. */
 export const PATCH_MS = 3_600_000

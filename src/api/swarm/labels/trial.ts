@@ -1,4 +1,7 @@
-/** What a trial restore leaves out, so that it does nothing in the name of the real cluster. */
+/**
+ * What a rehearsal of a cluster restore (`--trial`) leaves out, so that it does nothing in the name of the real
+ * cluster.
+ */
 import type { Resource } from '../../generated/objects.ts'
 import type { Annotations, ServiceSpec } from '../../generated/specs.ts'
 

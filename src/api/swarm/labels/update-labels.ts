@@ -23,6 +23,7 @@ const KNOWN = [
 export interface UpdateLabels {
   /** The number of new tasks after which an update pauses for approval; 0: no pause. */
   readonly pauseAfter: number
+  /** Whether an update fails if its new tasks answer the HTTP ingress mostly with 5xx. */
   readonly checksResponses: boolean
   /** How long a new task may answer with errors. */
   readonly warmUpMs: number

@@ -10,9 +10,9 @@ const DISK_TEXTS: Readonly<Record<DiskLevel, readonly [state: string, effect: st
   full: ['full', 'No container can start there.'],
 }
 
-/** Maximum number of services in one node's report, and of services that the leader watches. */
+/** Maximum number of services whose HTTP response counts one node reports, and that the leader watches. */
 export const RESPONSE_COUNTS_MAX = 50
-/** A trouble begins at twice this share of errors, and ends below it. */
+/** An `http-errors` trouble begins at twice this share of failed responses, and ends below this share. */
 export const ERROR_SHARE = 0.05
 
 export function diskTrouble(node: TroubleSubject, { level, reason, usage }: DiskState): TroubleDraft {
@@ -22,6 +22,7 @@ export function diskTrouble(node: TroubleSubject, { level, reason, usage }: Disk
     key: node.id || node.name,
     subject: node,
     isCritical: level !== 'filling',
+    // How long the trouble must last before an alert is sent.
     tellAfterMs: 60_000,
     title: `The disk of ${node.name} is ${state}`,
     figure: usage && `${usage.percent} % used, ${binarySize(usage.freeBytes, 3)} free`,

@@ -59,7 +59,9 @@ export interface TroubleDraft {
   readonly cause: string
   readonly remedy: string
   readonly isCritical?: boolean
+  /** The trouble reports something that has happened, so its end is not announced. */
   readonly isEvent?: boolean
+  /** How long the trouble must last before an alert is sent. */
   readonly tellAfterMs?: number
   readonly taskId?: string | undefined
 }
@@ -85,6 +87,7 @@ export function newTrouble(draft: TroubleDraft, sinceMs: number): Trouble {
     remedy: truncatedLine(draft.remedy, TEXT_MAX),
     tellAfterMs,
     isEvent,
+    // The ids of other troubles that this one causes.
     explains: [],
     taskId,
   }

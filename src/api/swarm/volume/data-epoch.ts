@@ -1,13 +1,17 @@
 /** Data that is set aside becomes an ordinary volume: `NAME.epoch-N`, `NAME.copy` or `NAME.removed`, then `…-2`. */
 const SUFFIX = /\.(epoch-\d+|copy|removed)(?:-\d+)?$/
 
-/** A record has epoch 0 until its first task starts. The same data, on the same node, is then epoch 1. */
+/**
+ * An epoch numbers a generation of a sticky volume's data. The volume's record has epoch 0 until its first task starts.
+ * The same data, on the same node, is then epoch 1.
+ */
 export function dataEpoch({ epoch }: { readonly epoch: number }): number {
   return Math.max(epoch, 1)
 }
 
 /**
- * epoch = incarnation × this + counter, so that a volume's histories before and after a restore never share an epoch.
+ * Each restore of the cluster begins a new incarnation. epoch = incarnation × this + counter, so that a volume's
+ * histories before and after a restore never share an epoch.
  */
 const EPOCHS_PER_INCARNATION = 1_000_000
 const INCARNATIONS_SINCE_MS = Date.UTC(2026, 0)

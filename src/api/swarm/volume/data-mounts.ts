@@ -28,7 +28,10 @@ export function isStatefulReplica({ serviceAnnotations, spec, oneOff, jobIterati
   return isReplica && isComposeService(serviceAnnotations) && dataMountsOf(spec?.container).length > 0
 }
 
-/** The database whose files a template mounts. @param reported see TaskStatus.database */
+/**
+ * The database whose files a container spec mounts.
+ * @param reported the server that a node has detected in the container, such as "Redis"
+ */
 export function databaseOfSpec(
   container: ContainerSpec | undefined,
   reported?: string,

@@ -36,7 +36,10 @@ export function isPerSlot({ source }: Mount): boolean {
   return /\.Task\.Slot\b/.test(source)
 }
 
-/** Whether later tasks of a service look for a volume of this name, whatever the service's mode and labels. */
+/**
+ * Whether a mount's source, which may be a template, can expand to this volume name. False for names that differ for
+ * each task.
+ */
 export function isNamedBy({ type, source }: Pick<Mount, 'type' | 'source'>, name: string): boolean {
   if (type !== 'volume' || /\.Task\.(?:ID|Name)\b/.test(source)) return false
   // Each template stands for any text.
@@ -52,11 +55,15 @@ export function mountSettings(service: Pick<Service, 'spec'>, mount: Mount): Lab
   return volumeLabels(service.spec?.annotations?.labels, mount.volume?.labels)
 }
 
+/** Whether the service's label `shoal.volume.follow` explicitly makes its volumes sticky. */
 export function asksToFollow({ spec }: Pick<Service, 'spec'>): boolean {
   return storedVolumeSettings(volumeLabels(spec?.annotations?.labels)).follows === true
 }
 
-/** Asking for copies or backups makes a volume sticky, also in a service of an older build. */
+/**
+ * The label `shoal.volume.follow` decides. Without it, a volume is sticky if that is its service's default
+ * (`hasStickyVolumes`), or if it has any other volume label.
+ */
 export function isSticky(service: Pick<Service, 'spec' | 'hasStickyVolumes'>, mount: Mount): boolean {
   const labels = mountSettings(service, mount)
   return storedVolumeSettings(labels).follows ?? (service.hasStickyVolumes === true || Object.keys(labels).length > 0)

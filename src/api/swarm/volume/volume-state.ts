@@ -76,8 +76,8 @@ export function isRestarting({ stoppedAtMs, epochAtMs, move }: Volume): boolean 
 }
 
 /**
- * The checkpoint that the volume's mark must have reached. Ignores one from an earlier epoch, which a leader of 0.3.0
- * does not clear.
+ * The newest checkpoint (set at each copy and backup) that the volume's node has reported; a disk with an older one has
+ * gone back in time. 0 if it predates the data's current epoch, since a leader of 0.3.0 does not clear it.
  */
 export function requiredCheckpointMs({ checkpointMs = 0, epochAtMs }: Volume): number {
   return checkpointMs > epochAtMs ? checkpointMs : 0

@@ -84,6 +84,7 @@ function attestations(flags: BuildFlags, environment: Environment, worker: Build
     if (found.has(type)) throw badValue('attest', text, `${type} is given twice`)
     found.set(type, isTrue(attrs['disabled']) ? undefined : text.replace(/,disabled=\w+/, ''))
   }
+  // Provenance is on by default if the daemon supports attestations (`hasManifests`).
   if (!found.has('provenance') && worker.hasManifests && !isTrue(environment['BUILDX_NO_DEFAULT_ATTESTATIONS']))
     found.set('provenance', 'mode=min,inline-only=true')
   return Object.fromEntries([...found].flatMap(([type, text]) => (text === undefined ? [] : [[type, text]])))

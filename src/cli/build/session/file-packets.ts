@@ -12,6 +12,7 @@ import type { SocketCall } from '../../../platform/rpc/socket-server.ts'
  */
 export type BytePath = string
 
+/** Packet types of BuildKit's file transfer protocol. */
 export const PACKET = { stat: 0, request: 1, data: 2, end: 3, error: 4 } as const
 export type FileCall = SocketCall<ClientFilePacket, Draft<ClientFilePacket>>
 

@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { ShoalError } from '../../../base/errors.ts'
 
 interface Pattern {
+  /** The pattern starts with "!". */
   readonly isException: boolean
   readonly matches: (path: string) => boolean
   /** The literal path that every match equals or is inside; undefined if that path has wildcards. */

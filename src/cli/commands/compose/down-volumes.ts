@@ -37,7 +37,8 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
     ...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })),
     ...tasks.flatMap(({ Spec, NodeID: node }) => (node ? volumesIn(Spec).map(name => ({ name, node })) : [])),
   ]
-  // A volume that was filled for a service that has never started may be on any node.
+  // A volume that no task has mounted may still exist, pre-filled with data. Its node is unknown, so try all ready
+  // ones.
   const unused = leaving
     .flatMap(({ Spec }) => volumesIn(Spec?.TaskTemplate))
     .filter(name => !used.some(each => each.name === name))
@@ -79,6 +80,7 @@ export async function removeVolumes(context: CliContext, volumes: readonly Place
       print(context, `Keeping volume ${name}: ${keptBecause}`)
       continue
     }
+    // The node may keep the data under the first free name NAME.removed[-N]. Predict that name for the hint below.
     let removedCopyName = `${name}.removed`
     for (let count = 2; await exists(context, removedCopyName, node); count++)
       removedCopyName = `${name}.removed-${count}`

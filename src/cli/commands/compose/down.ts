@@ -62,6 +62,7 @@ export const COMPOSE_DOWN = command({
   },
 })
 
+/** A check before `shoal down`, which stops everything on the host: fails if the user may have meant `compose down`. */
 export const GUARD_DOWN = command({
   usage: '',
   examples: ['shoal __guard-down'],

@@ -34,6 +34,7 @@ export interface FolderStack extends Disposable {
   readonly services: readonly Service[]
   /** Undefined if the stack was named, so that no file was read. */
   readonly project: LoadedFolder | undefined
+  /** The services for which `compose pull` or `compose build` has found an image that is not deployed yet. */
   readonly pulled: PulledServices
 }
 

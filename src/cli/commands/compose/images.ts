@@ -41,6 +41,7 @@ export const COMPOSE_PULL = command({
     using cluster = await openCluster(baseContext)
     const { context } = cluster
     const { services } = withImageNames(stack, model)
+    // Nothing is downloaded here. `pulled` records on this computer which services get a new image at the next `up`.
     const [deployed, pulled] = [await stackServices(context, stack), new PulledServices(cluster)]
     const check = async (name: string): Promise<string> => {
       const { image = '', pull_policy: policy } = services[name] ?? {}

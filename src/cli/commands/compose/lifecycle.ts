@@ -123,6 +123,7 @@ export const COMPOSE_RESTART = command({
   run: async (baseContext, { words, flags }) => {
     using folder = await openFolderStack(baseContext, flags)
     const services = servicesNamed(folder, words)
+    // Both a job's rollback and `compose stop` save the replica count in a label; only the latter sets STOPPED_LABEL.
     const rolledBackJob = services.find(
       ({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] && !Spec.Labels[STOPPED_LABEL],
     )

@@ -24,7 +24,8 @@ export const COMPOSE_LOGS = command({
     using folder = await openFolderStack(baseContext, flags)
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
-    // A rollback removes a failed job's task. Only a search of kept logs finds its log, and `since` triggers one.
+    // HELD_REPLICAS_LABEL marks stopped services and rolled-back jobs, whose tasks were removed. Only a search of kept
+    // logs finds their output, and `since` (here Unix time 1) triggers one.
     const mayHaveRemovedTasks =
       !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
     const options = {

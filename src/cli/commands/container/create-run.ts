@@ -43,6 +43,7 @@ export const CONTAINER_RUN = command({
 
 async function runContainer(context: CliContext, input: Input<typeof RUN_FLAGS>): Promise<void> {
   const { flags } = input
+  // Reject invalid detach keys before a container is created.
   detachKeysOf(flags['detach-keys'])
   if (flags.detach && flags.attach.length > 0) throw badUsage('--detach cannot be combined with --attach')
   const body = createBody(input, { environment: context.environment, folder: process.cwd() })

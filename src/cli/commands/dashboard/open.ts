@@ -28,6 +28,7 @@ export const OPEN_DASHBOARD = command({
     await context.api().json('GET', '/version', { isUnversioned: true, signal: context.signal })
     using page = openPageFolder()
     const gate = await openGate(context, page.path, flags.port)
+    // The browser gets the single-use link through a temporary file, because other users can read command lines.
     let removeLinkFile = (): void => {}
     try {
       const ended = untilEnded(context.signal)

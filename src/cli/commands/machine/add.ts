@@ -56,6 +56,7 @@ export const MACHINE_ADD = command({
       const { driver = SSH_DRIVER } = flags
       if (driver !== SSH_DRIVER) {
         const request = { ...options, driver, role, options: driverOptions(flags), keyFile: flags['ssh-key'] }
+        // Ordering only runs checks and gets price quotes. Nothing is created before `createMachines`.
         orders = await orderMachines(newNames(input, deps), request, deps)
         if (flags.check) return print(context, CHECK_PASSED_MESSAGE)
       }

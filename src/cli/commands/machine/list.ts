@@ -95,6 +95,7 @@ async function listLeftOver(
   if (providerConfigs.size === 0) throw badUsage('no known machine has a provider: name one with --driver')
   const found = await onAll([...providerConfigs.values()], async ({ Driver, Options = {} }) => {
     const resources = await (await openDriver(Driver, context)).listTagged(Options, context.signal)
+    // A resource with an empty machine name is orphaned only if no known machine uses this driver.
     return resources
       .filter(({ machine }) => !machines.some(known => known.Driver === Driver && [known.Name, ''].includes(machine)))
       .map(({ kind, id, machine }) => ({ Driver, Kind: kind, ID: id, Machine: machine }))

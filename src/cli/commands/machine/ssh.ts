@@ -16,7 +16,7 @@ export const MACHINE_SSH = command({
   flags: {},
   endsAtWord: true,
   run: async (context, { words: [name, ...rest] }) => {
-    // Without "--", ssh reads options after the host too.
+    // Drop the "--", so that ssh accepts the user's SSH options after the host name.
     const login = loginArguments(parseSshTarget(namedMachine(context, name).SSH)).filter(word => word !== '--')
     await runInTerminal(context, 'ssh', [...login, ...rest])
   },

@@ -48,6 +48,7 @@ export const NAMES = command({
   words: [1, 1],
   flags: {},
   run: async (context, { words: [kind = ''] }) => {
+    // For a flag with fixed choices, the completion script passes the choices themselves, as in `words:worker,manager`.
     if (kind.startsWith('words:')) return print(context, kind.slice('words:'.length).replaceAll(',', '\n'))
     if (!NAME_KINDS.some(name => name === kind)) throw badUsage(`unknown kind of names: ${kind}`)
     const timeout = context.clock.sleep(TIMEOUT_MS, context.signal).then(() => [])

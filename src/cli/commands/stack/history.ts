@@ -18,6 +18,8 @@ export const STACK_HISTORY = command({
     const revisions = await context.api().get(stackPath(words[0] ?? '', 'revisions'))
     const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
     const hasPeople = revisions.some(({ Origin }) => Origin?.Person)
+    // Without an `Outcome`, two flags give the state. `Unapproved`: the revision failed or was superseded.
+    // `Unconfirmed`: a client watched its rollout, which has not succeeded.
     const rows = revisions.map(
       ({ Number: number, CreatedAt, Client, Message, Services, Commit, Origin, Outcome, Unapproved, Unconfirmed }) => ({
         Revision: String(number),

@@ -19,7 +19,8 @@ export const SWARM_RECOVER = command({
     yes: toggle("Recover the swarm from this node's manager if its log is the newest"),
   },
   run: async (context, { words, flags: { yes, show } }) => {
-    // deploy/bin/shoal runs `--show` as another program, which can read the Raft log.
+    // deploy/bin/shoal hands `--show` to another program, which can read the Raft log. If the flag gets here, either
+    // only the CLI is installed (`needWholeShoal` throws), or other arguments came first.
     if (show.length > 0) needWholeShoal('swarm recover --show')
     if (show.length > 0)
       throw badUsage(

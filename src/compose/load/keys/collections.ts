@@ -93,8 +93,8 @@ export function mergeObjects(
 }
 
 /**
- * An object with user-defined names. Where `docker stack ` + `deploy` accepts any name (`isLenient`), an invalid one is
- * only a warning in version 3 files.
+ * An object with user-defined names. Where `docker stack deploy` accepts any name (`isLenient`), an invalid one is only
+ * a warning in version 3 files.
  */
 export function named<T>(
   shape: Shape<T>,
@@ -129,7 +129,7 @@ export function named<T>(
 
 /**
  * A list. Items of later files are appended, and replace those with the same `key`. With `isSet`, duplicates are
- * removed, and the file exceeds version 3, because `docker stack deploy` refuses duplicates.
+ * removed in the Compose dialect, and are errors in the stack dialect.
  */
 export function list<T>(
   shape: Shape<T>,
@@ -190,7 +190,7 @@ export function deduplicate<T>(
   return dialect === 'stack' || key === undefined ? members : joinLists(members, [], places, key)
 }
 
-/** Duplicates exceed version 3, because `docker stack deploy` refuses them. */
+/** Reports duplicates as errors in the stack dialect, because `docker stack deploy` refuses them. */
 export function reportRepeated(items: readonly Tree[], path: KeyPath, reader: Reader): void {
   if (reader.dialect === 'compose') return
   const seen = new Map<string, Tree>()

@@ -33,7 +33,7 @@ const scalarList: Shape<Texts> = replaced({
       : list(anyScalar).read(tree, path, reader),
 })
 
-/** A header without a value is removed. */
+/** A header without a value becomes '', which tells the HTTP ingress to remove that header. */
 const headers: Shape<TextMap> = named<string>(
   {
     read: (tree, path, reader) =>

@@ -10,7 +10,7 @@ type Notes = ReadonlyMap<string | number, Note>
 export class Places {
   readonly #notes = new WeakMap<object, Notes>()
 
-  /** Records the positions of a container's members, and returns the container. */
+  /** Records the positions and merge tags of an object's or array's members, and returns the object or array. */
   keep<T extends object>(container: T, notes: Notes): T {
     this.#notes.set(container, notes)
     return container

@@ -15,6 +15,7 @@ function withCause(tree: Tree, wanted: string): string {
   return cause === undefined ? wanted : `${wanted} (${cause})`
 }
 
+/** A string. Here and below, `isBroken` marks a scalar whose error has been reported already. */
 export const text: Shape<string> = {
   read(tree, path, reader) {
     if (tree.kind === 'scalar' && typeof tree.value === 'string') return tree.isBroken === true ? undefined : tree.value

@@ -16,8 +16,8 @@ export interface Reader {
   readonly honorsMergeTags: boolean
   fault(place: Place, path: KeyPath, message: string): void
   /**
-   * Reports a value that `docker stack deploy` accepts, but the managers refuse or ignore. An error only in files
-   * beyond version 3.
+   * Reports a value that `docker stack deploy` accepts, but the managers refuse or ignore: a warning in the `stack`
+   * dialect, an error in the `compose` dialect.
    */
   warnOrFault(place: Place, path: KeyPath, message: string): void
   warn(place: Place, path: KeyPath, message: string): void

@@ -8,6 +8,7 @@ export const command: Shape<Texts> = replaced({
   ...list(text),
   read(tree, path, reader) {
     if (!isText(tree)) return list(text).read(tree, path, reader)
+    // `isBroken` marks a scalar whose error has been reported already.
     const words = tree.isBroken === true ? undefined : shellWords(tree.value)
     if (Array.isArray(words)) reader.budget.spend({ values: words.length }, 'commands', tree.place)
     if (typeof words !== 'string')

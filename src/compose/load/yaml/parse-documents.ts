@@ -14,8 +14,8 @@ const BLANKS = new Set([null, 'space', 'newline', 'comment'])
 const OTHER_FRAMES = 2
 
 /**
- * An incremental version of the library's parseAllDocuments(), which needs a guard: it uses a kilobyte per value, and
- * its recursion over deep nesting can abort the process.
+ * An incremental version of the yaml library's parseAllDocuments(), so that `guard` can stop it early. The library uses
+ * a kilobyte per value, and its recursion over deep nesting can abort the process.
  */
 export function parseDocuments(text: string, lines: LineCounter, guard: ParseGuard): readonly Document.Parsed[] {
   const composer = new Composer({ schema: 'failsafe', uniqueKeys: false })

@@ -36,7 +36,7 @@ export type Scalar = string | number | bigint | boolean | null | Float | PlainDa
 export interface Float {
   readonly float: number
 }
-/** An unquoted date. */
+/** An unquoted date: `date` is its text in the file, and `printed` is Go's format of it, which Docker uses. */
 export interface PlainDate {
   readonly date: string
   readonly printed: string

@@ -26,7 +26,9 @@ function expectRoles(given: Readonly<Record<string, string>>, name: string): Rea
   return given as Readonly<Record<string, Role>>
 }
 
-/** Settings for the dashboard and for API roles. dockerd has none of them. */
+/**
+ * Settings for the dashboard and for API roles, which dockerd lacks. working() declares a setting that has an effect.
+ */
 export const ACCESS_SETTINGS = {
   dashboard: working({
     flag: '--dashboard <address>',

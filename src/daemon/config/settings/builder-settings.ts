@@ -2,7 +2,7 @@ import type { GarbageSettings } from '../../../../agent/build/garbage.ts'
 import type { StepResources } from '../../../../agent/engine/step/step-limits.ts'
 import { badConfig, expectObject, integerType, BYTES, type SettingType } from './setting-types.ts'
 
-/** What `docker build --allow` may grant, and the names in daemon.json. */
+/** Maps the entitlement names in daemon.json to those of `docker build --allow`. */
 const ENTITLEMENTS: Readonly<Record<string, string>> = {
   'network-host': 'network.host',
   'security-insecure': 'security.insecure',
@@ -21,7 +21,7 @@ export const DEFAULT_BUILDER: BuilderSettings = {
   garbage: { isEnabled: true },
   resources: {},
 }
-/** Sizes of `builder.gc`, with their names up to dockerd 27. */
+/** The keys of each size in `builder.gc`. A second key is its old name, up to dockerd 27. */
 const GARBAGE_SIZES = {
   reservedBytes: ['defaultReservedSpace', 'defaultKeepStorage'],
   maxUsedBytes: ['defaultMaxUsedSpace'],

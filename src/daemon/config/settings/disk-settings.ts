@@ -15,7 +15,7 @@ function percentOf(value: unknown, name: string): number {
   return percent
 }
 
-/** Settings that keep the data root's disk from filling up. */
+/** Settings that keep the data root's disk from filling up. working() declares a setting that has an effect. */
 export const DISK_SETTINGS = {
   diskCleaning: working({
     flag: '--disk-cleaning',

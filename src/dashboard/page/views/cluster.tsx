@@ -89,6 +89,7 @@ function ClusterLoad(): VNode {
   const up = [...overview.nodes.values()].filter(({ node }) => node.state === 'ready')
   const total = (of: (node: NodeSummary) => number): number => up.reduce((sum, node) => sum + of(node), 0)
   const [cpus, bytes] = [total(({ node }) => node.cpus), total(({ node }) => node.memoryBytes)]
+  // A sample is [time, CPUs, memory bytes].
   const [latest, samples] = [state.latest.get('cluster'), state.history.get('cluster')]
   return (
     <Panel title="Load" side={<RangeChoice />}>

@@ -36,6 +36,7 @@ export function colourOf(name: string): string {
 /** Live logs of the selected services and tasks. The selection is in the URL, so that it can be shared. */
 export function LogsView(): VNode {
   const { overview, state, showNotice } = useDashboard()
+  // This state only triggers a render, because replaceState() fires no hashchange event.
   const [, setLink] = useState('')
   const [frozen, setFrozen] = useState<readonly LogLine[]>()
   const query = new URLSearchParams(location.hash.replace(/^[^?]*/, ''))

@@ -17,6 +17,7 @@ const UNHEALTHY_SHOWN_MAX = 40
 const SHADES = ['reserved', 'memory', 'CPU'] as const
 
 const isDown = ({ node }: NodeSummary): boolean => node.state === 'down'
+/** `node.disk` is set only if the node is short of disk space. */
 const isUnhealthy = ({ node, slots }: NodeSummary): boolean =>
   node.state !== 'ready' ||
   node.manager === 'unreachable' ||

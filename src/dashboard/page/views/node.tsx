@@ -33,6 +33,7 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
     [key],
     isDown ? '1h' : undefined,
   )
+  // A sample is [time, CPUs, memory bytes, used share of the disk].
   const samples = state.history.get(key)
   const latest = node.state === 'ready' ? state.latest.get(key) : samples?.at(-1)
   const bytesOf = ({ task }: Slot): number => state.latest.get(`task:${task.id}`)?.[2] ?? 0

@@ -52,6 +52,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
   const { service, running, wanted } = summary
   const { update, updateRule } = service
   const { isStale } = useDashboard()
+  // `whole` is the full service object from the API. The role check fails only if the host is no manager.
   const { value: whole } = useGet(useHasRole('viewer') ? `/services/${service.id}` : undefined, service.version)
   return (
     <>

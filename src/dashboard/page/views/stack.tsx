@@ -25,6 +25,7 @@ export function StackView({ name }: { readonly name: string }): VNode {
 function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
   const { name, services, running, wanted, worst } = stack
   const { session, isStale } = useDashboard()
+  // Every session is at least a viewer, but useHasRole() is false unless the host is a manager.
   const [isAdmin, isAtManager] = [useHasRole('admin'), useHasRole('viewer')]
   const { value, error, refresh } = usePoll(session, isAtManager ? stackPath(name) : undefined, POLL_MS)
   const deployments = deploymentsOf(value?.Revisions ?? [])

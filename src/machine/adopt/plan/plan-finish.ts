@@ -27,7 +27,7 @@ export function planFinish(survey: Survey): FinishPlan {
   }
   for (const host of hosts)
     for (const container of host.docker.containers) {
-      // Ignore containers of services missing from the survey, such as a secret reader left by a killed run.
+      // Ignore containers of services that the survey omits, such as our temporary service for reading secrets.
       const service = container.Labels?.[SERVICE_ID_LABEL]
       if (service === undefined || docker.services.some(({ ID }) => ID === service))
         obstacles.push(

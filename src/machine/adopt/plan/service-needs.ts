@@ -15,7 +15,7 @@ const TEMPLATE = /\{\{\s*(.*?)\s*\}\}/
 export interface PlannedService extends SavedService {
   /** Its stack; its own name if it has none. */
   readonly stack: string
-  /** The spec that the service has in Docker when it is not parked. */
+  /** The service's own spec in Docker, without the changes by which a move stops ("parks") or pins it. */
   readonly spec: ServiceSpec
   readonly isUpdating: boolean
   readonly networks: readonly Network[]

@@ -16,6 +16,7 @@ const PORT_RELEASE_MS = 10_000
 /** Updates are retried on version conflicts, because the managers also write to services. */
 const UPDATE_TRIES = 5
 
+/** Parks the services: they stay in Docker, but without tasks and published ports. */
 export async function parkInDocker({ docker }: Clusters, services: readonly PlannedService[]): Promise<void> {
   for (const { id } of services) await updateService(docker, id, spec => (isParked(spec) ? undefined : parked(spec)))
 }

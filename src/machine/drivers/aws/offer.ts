@@ -95,7 +95,10 @@ async function readSizes(ec2: Ec2Api, call: AwsCall, zone: string | undefined, c
   })
 }
 
-/** The vCPU limit and usage of standard instances. Undefined if Service Quotas cannot be queried. */
+/**
+ * The vCPU limit and usage of standard instances, without `each` (one machine's need). Undefined if Service Quotas
+ * cannot be queried.
+ */
 async function readCpuQuota(call: Call<'region'>, ec2: Ec2Api): Promise<Omit<Quota, 'each'> | undefined> {
   const limit = await readCpuLimit(call)
   if (limit === undefined) return undefined

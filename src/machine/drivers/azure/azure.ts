@@ -128,7 +128,7 @@ class Azure implements Provider {
     const interfaces = await unlessMissing(this.#arm.list(`${this.#group}/providers/${TYPES.interface}`))
     if (interfaces === undefined || interfaces.length > 0) return
     for (const kind of SHARED) await this.#deleteIfTagged(this.#id(kind, TAG))
-    // Deleting a group deletes its content, which may be the user's.
+    // Deleting a group deletes its content, which may be the user's. Ignore what was deleted above but is still listed.
     const isGone = (resource: Resource): boolean => resource.tags?.[TAG] === name || isShared(resource)
     if ((await this.#resources()).every(isGone)) await this.#deleteIfTagged(this.#group)
   }

@@ -32,7 +32,7 @@ interface Usage {
   readonly currentValue: number
   readonly limit: number
 }
-/** The resources that an order needs. `addressesHeld` were left by an interrupted run, and need no new quota. */
+/** What an order needs. `addressesHeld` counts public IPs left by an interrupted run, which need no new quota. */
 interface Demand {
   readonly machines: number
   readonly addressesHeld: number
@@ -145,6 +145,7 @@ function sizeOf(sku: Sku, usages: ReadonlyMap<string, Usage>, { machines, addres
     memoryMib: Number(capability('MemoryGB')) * 1024,
     obstacle: obstacle(),
     warning,
+    // Special sizes are never suggested as alternatives.
     isSpecial: !/^Standard_[BDEF]\d/.test(sku.name),
   }
 }

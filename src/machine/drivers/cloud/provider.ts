@@ -52,7 +52,7 @@ export interface Request {
 export interface Offer {
   readonly size: string
   readonly architecture: Architecture
-  /** The image's name, or its id and its system. */
+  /** The image's name, or its id and its operating system. */
   readonly image: string
   readonly price: string | undefined
   readonly warnings: readonly string[]

@@ -145,7 +145,10 @@ function suggestions(catalog: Catalog): string[] {
     .map(({ name }) => name)
 }
 
-/** Alternative sizes with at least as much memory as `size`; if there are none, the others, largest first. */
+/**
+ * Alternative sizes with at least as much memory as `size`; if there are none, the others, most expensive first
+ * (without prices, largest first).
+ */
 function similarSizes(size: Size, catalog: Catalog): string[] {
   const { architecture } = catalog.image ?? size
   const others = usable(catalog).filter(other => other !== size && other.architecture === architecture)

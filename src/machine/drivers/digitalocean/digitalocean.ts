@@ -25,6 +25,7 @@ const STATES = { new: 'starting', active: 'running', off: 'stopped', archive: 's
 const EVERYBODY = { addresses: ['0.0.0.0/0', '::/0'] }
 /** Keys and firewalls cannot be tagged: their names are this prefix and the machine's name. */
 const PREFIX = `${TAG}.`
+/** The resources that all machines use. They are deleted with the last machine. */
 const SHARED = [
   { kind: 'firewall', path: '/v2/firewalls', field: 'firewalls' },
   { kind: 'ssh-key', path: '/v2/account/keys', field: 'ssh_keys' },

@@ -53,6 +53,7 @@ export async function offerOf(
     memoryMib: plan.memory,
     hourly: { amount: plan.price_hourly, currency: 'USD' },
     obstacle: obstacleIn(region, plan),
+    // GPU sizes are never suggested as alternatives.
     isSpecial: plan.slug.startsWith('gpu-'),
   }))
   const regionsWith = async ({ name }: Size) =>

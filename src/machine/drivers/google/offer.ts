@@ -49,6 +49,7 @@ export async function offerOf(api: ProviderApi, project: string, settings: Setti
   const asSize = (type: MachineType): Size => sizeOf(type, [...regional, ...global], request.names.length)
   const typeIn = (place: string) =>
     unlessMissing(api.json<MachineType>('GET', `${project}/zones/${place}/machineTypes/${encodeURIComponent(size)}`))
+  // The other zones of this region in which the machine type can be ordered.
   const regionsWith = async (): Promise<string[]> => {
     const found: string[] = []
     for (const { name } of zones.filter(other => other !== selectedZone && other.region === selectedZone.region)) {
@@ -72,7 +73,10 @@ export function imagePath(image: string): string {
   return `projects/${project}/global/images/family/${family}`
 }
 
-/** A family gives its newest image that is not deprecated. */
+/**
+ * Checks that the image family exists and fits the disk. Returns its architecture, if known, and as `twin` the Debian
+ * family for the other architecture.
+ */
 async function readImage(api: ProviderApi, { image: name, disk }: Settings): Promise<Catalog['image']> {
   const image = await unlessMissing(
     api.json<{ architecture?: string; diskSizeGb: string }>('GET', `/${imagePath(name)}`),

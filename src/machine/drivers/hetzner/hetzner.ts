@@ -10,6 +10,7 @@ import { networkZoneOf, offerOf } from './offer.ts'
 
 const DEFAULTS = { region: 'nbg1', size: '', image: 'debian-13' }
 const POWER = { start: 'poweron', stop: 'shutdown', kill: 'poweroff' }
+/** The kinds of resources that all machines use, by API collection. They are deleted with the last machine. */
 const SHARED = { firewalls: 'firewall', networks: 'network', ssh_keys: 'ssh-key' }
 const STATES: Readonly<Record<string, CloudMachine['state']>> = {
   running: 'running',

@@ -75,6 +75,7 @@ class LocalDriver implements MachineDriver {
     return quotes
   }
 
+  /** Validates an order and this host, and describes the machine. The result has `system` only for a new machine. */
   async #quote(order: MachineOrder, signal: AbortSignal): Promise<Quote> {
     checkOrder(order)
     const { options, cpus, memoryMib, prefix } = readSettings(order.options)

@@ -56,7 +56,10 @@ export class MachineStore {
     await replaceFile(path, JSON.stringify(record), { sync: true, mode: 0o666 })
   }
 
-  /** Creating a link is atomic, so two commands never take the same address. */
+  /**
+   * Reserves an address in the /24 whose first three bytes are `prefix`. Creating a symlink is atomic, so two commands
+   * never take the same address.
+   */
   async claimAddress(name: string, prefix: string): Promise<string> {
     await mkdir(this.#addresses, { recursive: true })
     for (let host = FIRST_HOST; host <= LAST_HOST; host++) {

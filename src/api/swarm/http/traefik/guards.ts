@@ -104,6 +104,8 @@ function readForwardAuth(options: TraefikOptions): Effect {
       label.value.trim() === '' ? undefined : readPattern(label),
     ),
     requestHeaders: listed('authrequestheaders'),
+    // X-Forwarded-* headers: `renewed` takes client, scheme and host from the request itself; `own` also drops the
+    // others.
     forwarded: trusts === undefined ? 'renewed' : trusts ? undefined : 'own',
     cookies: listed('addauthcookiestoresponse'),
     keepsMethod: options.readLenient('preserverequestmethod', readFlag),

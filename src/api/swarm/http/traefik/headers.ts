@@ -66,7 +66,8 @@ function readCors(options: TraefikOptions): Cors | undefined {
   const vary = options.readLenient('addvaryheader', readFlag) ?? false
   const hasAnyList = [origins, methods, headers, exposed, originPatterns].some(list => list.length > 0)
   if (!hasAnyList && !credentials && !vary && maxAgeS === undefined) return undefined
-  // Browsers take `*` literally in requests with credentials.
+  // Browsers take `*` literally in requests with credentials. `asked` allows what the preflight request asks for
+  // instead.
   const hasLiteralWildcard = (list: readonly string[]): boolean => credentials && list.includes('*')
   const anyOrigin = origins.includes('*')
   return {

@@ -17,6 +17,7 @@ import type { TraefikOptions, UnreadOptions } from './options.ts'
 /** What a middleware does. */
 export interface Effect {
   readonly steps: readonly HttpStep[]
+  /** Set for `redirectregex`, so that the router can test whether it redirects to HTTPS. */
   readonly redirect?: RegexRedirect
 }
 

@@ -33,7 +33,7 @@ export function byPriority(fronts: readonly Front[], report: LabelReport): reado
   return fronts.map(inner => {
     const ofHost = byHost.get(inner.host) ?? []
     const outers = ofHost.filter(other => shadows(other, inner))
-    // 0.1.0 refused these, whichever port the routers are for.
+    // Version 0.1.0 refused a router that is shadowed by one with different access controls, even on the other port.
     if (outers.some(({ target }) => hasDifferentGuards(target.middlewares, inner.target.middlewares)))
       report.newer(inner.label)
     const outer = outers.find(({ serves }) => (serves === 'secure') === (inner.serves === 'secure'))
@@ -62,6 +62,7 @@ function shadows(outer: Front, inner: Front): boolean {
 /**
  * Handles a router (`inner`) that another (`outer`) shadows. Shadowing is a mistake unless a priority label asks for
  * it, and `inner` never loses its protection.
+ * @param keepsRoute false if `outer` only redirects to HTTPS, and no HTTPS router has the path of `inner`
  */
 function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
   const place = `${inner.host}${inner.path}`
@@ -70,6 +71,7 @@ function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report
   if (
     priorityLabel !== undefined &&
     keepsRoute &&
+    // `missing` is set if a router names an undefined middleware.
     outer.missing === undefined &&
     !lacksGuardOf(outerMiddlewares, innerMiddlewares)
   ) {
