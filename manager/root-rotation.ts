@@ -35,7 +35,7 @@ export class RootRotation implements AsyncDisposable {
   readonly #changed = new WorkQueue<'changed'>()
   /** Nodes that were asked to renew their certificates for the present signing key. */
   #asked = new Set<string>()
-  #signer: Uint8Array = new Uint8Array()
+  #signerKeyDigest: Uint8Array = new Uint8Array()
   #nextBatchAtMs = 0
   #timer: Timer | undefined
 
@@ -51,7 +51,7 @@ export class RootRotation implements AsyncDisposable {
 
   /** Digest of the key that must have signed this node's certificate. Empty if any key is accepted. */
   issuerFor(nodeId: string): Uint8Array {
-    return this.#asked.has(nodeId) ? this.#signer : new Uint8Array()
+    return this.#asked.has(nodeId) ? this.#signerKeyDigest : new Uint8Array()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -88,8 +88,8 @@ export class RootRotation implements AsyncDisposable {
     const rootCa = view.cluster()?.rootCa
     if (rootCa === undefined) return
     const signer = signerDigest(rootCa)
-    if (Buffer.compare(signer, this.#signer) !== 0) {
-      this.#signer = signer
+    if (Buffer.compare(signer, this.#signerKeyDigest) !== 0) {
+      this.#signerKeyDigest = signer
       this.#asked = new Set()
       this.#nextBatchAtMs = 0
     }

@@ -67,7 +67,7 @@ export class BuildCaches {
     const unusedSinceMs = until === undefined ? Infinity : untilMs(until, this.#clock.nowMs())
     const { bsize, bavail } = await statfs(folder)
     const given = { ...options, ids: filters['id'], unusedSinceMs, freeBytes: bavail * bsize }
-    const removed = chooseCaches(await this.list(), given)
+    const removed = chooseRecordsToPrune(await this.list(), given)
     await this.#remove(removed)
     return {
       CachesDeleted: removed.length === 0 ? null : removed.map(({ ID }) => ID),
@@ -84,7 +84,7 @@ interface PruneCriteria extends Omit<BuildPruneOptions, 'filters'> {
 }
 
 /** The records to remove, least recently used first. */
-export function chooseCaches(
+export function chooseRecordsToPrune(
   records: readonly BuildCacheRecord[],
   criteria: PruneCriteria,
 ): readonly BuildCacheRecord[] {

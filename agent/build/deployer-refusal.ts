@@ -6,4 +6,4 @@ export function notForDeployers(what: string, remedy = ''): ShoalError {
   return new ShoalError('permission-denied', 'out-of-scope', message)
 }
 
-export const NO_REPOSITORIES = 'check it out beside the project, and name the folder in build.additional_contexts'
+export const GIT_REPOSITORY_REMEDY = 'check it out beside the project, and name the folder in build.additional_contexts'

@@ -42,7 +42,7 @@ interface Hold {
  */
 export class NodeVolumes implements AsyncDisposable {
   readonly #deps: NodeVolumesDeps
-  readonly #tasks: TaskGroup
+  readonly #background: TaskGroup
   readonly #changed: Wakeup
   readonly #locks = new KeyedMutex()
   readonly #holds = new Set<Hold>()
@@ -53,7 +53,7 @@ export class NodeVolumes implements AsyncDisposable {
 
   constructor(deps: NodeVolumesDeps) {
     this.#deps = deps
-    this.#tasks = new TaskGroup(deps.logger)
+    this.#background = new TaskGroup(deps.logger)
     this.#changed = new Wakeup(deps.clock)
   }
 
@@ -61,7 +61,7 @@ export class NodeVolumes implements AsyncDisposable {
   startPolling(): void {
     if (this.#isPolling) return
     this.#isPolling = true
-    this.#tasks.run('poll cluster volumes', signal => this.#poll(signal))
+    this.#background.run('poll cluster volumes', signal => this.#poll(signal))
   }
 
   /**
@@ -98,7 +98,7 @@ export class NodeVolumes implements AsyncDisposable {
     const { clock } = this.#deps
     const endMs = clock.monotonicMs() + timeoutMs
     while ((this.#assignments?.size ?? 0) > 0 && clock.monotonicMs() < endMs)
-      await this.#changed.wait(this.#tasks.signal, endMs - clock.monotonicMs())
+      await this.#changed.wait(this.#background.signal, endMs - clock.monotonicMs())
   }
 
   /** Tries once to unmount all volumes, after the tasks of a node that leaves the cluster were removed. */
@@ -106,14 +106,14 @@ export class NodeVolumes implements AsyncDisposable {
     const { mounter, logger } = this.#deps
     const unmount = (id: string): Promise<void> =>
       this.#locks
-        .run(id, () => mounter.unmount(id, this.#tasks.signal))
+        .run(id, () => mounter.unmount(id, this.#background.signal))
         .catch((err: unknown) => logger.warn('a cluster volume stays mounted', { volumeId: id, err: messageOf(err) }))
     await Promise.all(mounter.ids().map(unmount))
   }
 
   /** Volumes stay mounted, as containers keep running. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#tasks[Symbol.asyncDispose]()
+    await this.#background[Symbol.asyncDispose]()
   }
 
   #grantedAssignments(task: Task): readonly VolumeAssignment[] | undefined {
@@ -139,7 +139,7 @@ export class NodeVolumes implements AsyncDisposable {
       // The task's end does not cancel the call: the plugin might finish it after the unmount that follows.
       const mounted = this.#locks.run(id, async () => {
         signal.throwIfAborted()
-        return this.#deps.mounter.mount(assignment, this.#tasks.signal)
+        return this.#deps.mounter.mount(assignment, this.#background.signal)
       })
       mounted.catch(() => undefined)
       try {
@@ -182,7 +182,7 @@ export class NodeVolumes implements AsyncDisposable {
       for (const id of new Set([...this.#assignments.keys(), ...mounter.ids()])) {
         if (this.#releasing.has(id) || this.#dueRelease(id) === undefined) continue
         this.#releasing.add(id)
-        this.#tasks.run('release a cluster volume', signal => this.#release(id, signal))
+        this.#background.run('release a cluster volume', signal => this.#release(id, signal))
       }
     }
   }

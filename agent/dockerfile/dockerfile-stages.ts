@@ -7,7 +7,7 @@ import { readInstruction, type ReadNode } from './read-instruction.ts'
 export type FromNode = ReadNode<Extract<Instruction, { readonly kind: 'from' }>>
 export type ArgNode = ReadNode<Extract<Instruction, { readonly kind: 'arg' }>>
 
-export interface ReadStage {
+export interface ParsedStage {
   readonly from: FromNode
   readonly instructions: readonly ReadNode[]
 }
@@ -15,7 +15,7 @@ export interface ReadStage {
 export interface ReadDockerfile {
   /** ARG instructions before the first FROM. */
   readonly globals: readonly ArgNode[]
-  readonly stages: readonly ReadStage[]
+  readonly stages: readonly ParsedStage[]
 }
 
 /**

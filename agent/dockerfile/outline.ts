@@ -1,6 +1,6 @@
 import { STEPS } from './budget.ts'
 import type { BuildArguments } from './build-arguments.ts'
-import { mountValues, readStages, type ReadStage } from './dockerfile-stages.ts'
+import { mountValues, readStages, type ParsedStage } from './dockerfile-stages.ts'
 import { expandWord, watched, type Variables } from './expand-word.ts'
 import { globalArguments, type DescribedBuild, type GlobalArguments } from './global-arguments.ts'
 import { applyMetadata, beginStage, type StageConfig } from './metadata.ts'
@@ -110,7 +110,7 @@ class OutlineCollector {
     return { args: sorted(this.#args), secrets: sorted(this.#mounts.secret), ssh: sorted(this.#mounts.ssh) }
   }
 
-  add({ from, instructions }: ReadStage, base: OutlinedStage | undefined): OutlinedStage {
+  add({ from, instructions }: ParsedStage, base: OutlinedStage | undefined): OutlinedStage {
     const escape = this.#escape
     const { image, platform = '' } = from.instruction
     const globals = this.#globals.args.globals()

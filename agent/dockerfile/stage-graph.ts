@@ -1,14 +1,14 @@
 import { unknownTarget } from './dockerfile-error.ts'
-import { mountValues, sourcesOf, type ReadStage } from './dockerfile-stages.ts'
+import { mountValues, sourcesOf, type ParsedStage } from './dockerfile-stages.ts'
 import { nodeOf } from './parse-dockerfile.ts'
 
 /** Positions of stages by their names. Of two with one name, the later one counts. */
-function byName(stages: readonly ReadStage[]): ReadonlyMap<string | undefined, number> {
+function byName(stages: readonly ParsedStage[]): ReadonlyMap<string | undefined, number> {
   return new Map(stages.map(({ from }, index) => [from.instruction.name, index]))
 }
 
 /** The position of a target, by name or number; the last stage for ''. @throws `unknown-target` (invalid-argument) */
-export function targetIndex(stages: readonly ReadStage[], target: string): number {
+export function targetIndex(stages: readonly ParsedStage[], target: string): number {
   const index = target === '' ? stages.length - 1 : indexIn(byName(stages), target)
   if (index === undefined || index >= stages.length)
     throw unknownTarget(
@@ -19,7 +19,7 @@ export function targetIndex(stages: readonly ReadStage[], target: string): numbe
 }
 
 /** For each stage, the index of the earlier stage that it is based on, if any. @param names the expanded FROM names */
-export function baseIndexes(stages: readonly ReadStage[], names: readonly string[]): readonly (number | undefined)[] {
+export function baseIndexes(stages: readonly ParsedStage[], names: readonly string[]): readonly (number | undefined)[] {
   const earlier = new Map<string | undefined, number>()
   return stages.map(({ from }, index) => {
     const base = earlier.get((names[index] ?? '').toLowerCase())
@@ -30,7 +30,7 @@ export function baseIndexes(stages: readonly ReadStage[], names: readonly string
 
 /** The indexes of `wanted` and of all stages that it is based on or copies from, directly or indirectly. */
 export function reachableStages(
-  stages: readonly ReadStage[],
+  stages: readonly ParsedStage[],
   wanted: number,
   bases: readonly (number | undefined)[],
 ): ReadonlySet<number> {

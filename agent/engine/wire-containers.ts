@@ -19,7 +19,7 @@ import { ContainerRunner } from './container/run/container-runner.ts'
 import { HealthMonitor } from './container/run/health-monitor.ts'
 import { Lifecycle } from './container/run/lifecycle.ts'
 import { LocalExecs } from './container/run/local-execs.ts'
-import { taskLogOf } from './container/run/log-of-record.ts'
+import { taskLogOf } from './container/run/container-log-config.ts'
 import { MountSources } from './container/run/mount-sources.ts'
 import type { EngineNetworking, LocalEngineOptions } from './local-engine.ts'
 import { KeptLogs, type KeptLogSupport } from './log/kept/kept-logs.ts'
@@ -115,7 +115,7 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
     runtimeNames,
     files,
     containers,
-    ...createSteps(options, parts, facts),
+    ...createBuildStepParts(options, parts, facts),
   }
 }
 
@@ -137,7 +137,7 @@ function createProcesses(options: LocalEngineOptions, stores: EngineStores, logs
   })
 }
 
-function createSteps(options: LocalEngineOptions, deps: Deps, facts: () => HostFacts) {
+function createBuildStepParts(options: LocalEngineOptions, deps: Deps, facts: () => HostFacts) {
   const { kernel, clock, random, logger } = options
   const { tasks, launcher, snapshotter, networking, namespaces, processes, mapped, architecture } = deps
   const cgroup = join('/', options.cgroupParent, 'builds')

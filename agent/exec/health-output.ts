@@ -17,10 +17,10 @@ export function failedCheckOutput(
 ): string | undefined {
   const { ExitCode = 0, Output } = State?.Health?.Log?.at(-1) ?? {}
   if (ExitCode === 0) return undefined
-  const files = (task.spec?.container?.secrets ?? []).map(
+  const secretContents = (task.spec?.container?.secrets ?? []).map(
     ({ secretId }) => (source.secret(`${secretId}.${task.id}`) ?? source.secret(secretId))?.spec?.data,
   )
-  const masked = maskSecrets(plainOutput(Output ?? ''), secretValues(files, Config?.Env ?? []))
+  const masked = maskSecrets(plainOutput(Output ?? ''), secretValues(secretContents, Config?.Env ?? []))
   const characters = Array.from(masked.replace(/ {2,}/g, ' '))
   return (characters.length > OUTPUT_LENGTH_MAX ? '…' : '') + characters.slice(-OUTPUT_LENGTH_MAX).join('') || undefined
 }

@@ -51,34 +51,36 @@ function isDatabaseWithPort(task: Task, container: ContainerInspectResponse): bo
  * Waits until the container is ready or has exited. A failing health check ends the wait only during an update, which
  * can roll back, or on a throwaway copy, and only once the server is idle.
  */
-export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<Verdict> {
-  const { task, clock } = start
+export async function awaitInitialization(initialization: Initialization, signal: AbortSignal): Promise<Verdict> {
+  const { task, clock } = initialization
   const mayFail = task.restart?.byUpdate === true || THROWAWAY_LABEL in (task.serviceAnnotations?.labels ?? {})
   const beganMs = clock.monotonicMs()
   const listenLimitMs = task.restart === undefined ? Infinity : updateLabelsOf(task.serviceAnnotations).listenTimeoutMs
   let [lastSampleAtMs, lastBusyAtMs] = [beganMs, beganMs]
   let sample: Activity = new Map()
   for (; ; await clock.sleep(POLL_MS, signal)) {
-    const container = await start.inspect()
+    const container = await initialization.inspect()
     const [verdict, hasCheck, nowMs] = [verdictOf(container), hasHealthCheck(container.Config), clock.monotonicMs()]
     if (verdict === 'ended') return verdict
     const isSampleDue = nowMs - lastSampleAtMs >= SAMPLE_MS
     if (hasCheck && verdict !== 'healthy' && !isSampleDue) continue
-    const listens = (await start.listeners(container.State?.Pid ?? 0)).some(each => !/^(127\.|\[::1\])/.test(each))
+    const listens = (await initialization.listeners(container.State?.Pid ?? 0)).some(
+      each => !/^(127\.|\[::1\])/.test(each),
+    )
     // A database may be set up to serve only a Unix socket.
     const isWaitOver = listens || nowMs - lastBusyAtMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs
     const seemsReady = hasCheck ? verdict === 'healthy' : isWaitOver
-    if (seemsReady && (listens || !(await isInSetup(start, container)))) return 'healthy'
+    if (seemsReady && (listens || !(await isInSetup(initialization, container)))) return 'healthy'
     if (!isSampleDue) continue
     const before = sample
-    sample = await start.readActivity(container.Id ?? '')
+    sample = await initialization.readActivity(container.Id ?? '')
     lastSampleAtMs = nowMs
     if (wasBusy(before, sample, listens)) lastBusyAtMs = nowMs
     // A data import may be idle while it waits for something else. Common images open their port only after it.
     const isInitializing =
       nowMs - lastBusyAtMs < IDLE_MS || (!listens && (!mayFail || serverIn(container) !== undefined))
     if (!isInitializing && verdict === 'unhealthy' && mayFail) return verdict
-    await start.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
+    await initialization.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
   }
 }
 

@@ -48,7 +48,7 @@ export class ContainerConnections {
     const network = this.#deps.known.exactly(found.id) ?? { ...found, type: 'overlay' }
     const {
       container: { id },
-    } = await this.#findMember(network.id, containerRef, force)
+    } = await this.#findContainerToDisconnect(network.id, containerRef, force)
     await this.#containerLocks.run(id, () => this.#disconnectLocked(network, id, force))
   }
 
@@ -119,7 +119,7 @@ export class ContainerConnections {
     force: boolean,
   ): Promise<void> {
     const { attachments, changes } = this.#deps
-    const { container, isRunning } = await this.#findMember(network.id, containerId, force)
+    const { container, isRunning } = await this.#findContainerToDisconnect(network.id, containerId, force)
     if (container.mode === 'host')
       throw new ShoalError(
         'invalid-argument',
@@ -201,7 +201,7 @@ export class ContainerConnections {
     return this.#deps.attachments.members(network.id).some(({ container }) => container.id === id)
   }
 
-  async #findMember(
+  async #findContainerToDisconnect(
     networkId: string,
     containerRef: string,
     force: boolean,

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../src/base/errors.ts'
-import { closestTo, isExact, matching } from '../../src/base/find-by-reference.ts'
+import { bestMatch, isExact, matching } from '../../src/base/find-by-reference.ts'
 import type { NetworkRecord } from './network-records.ts'
 import type { NetworkRegistry } from './network-registry.ts'
 import type { OverlayNetwork } from './overlay/overlay-network.ts'
@@ -37,12 +37,12 @@ export class KnownNetworks {
 
   /** @throws `ambiguous-reference` (invalid-argument) */
   find(ref: string): KnownNetwork | undefined {
-    return closestTo('network', ref, this.matching(ref))
+    return bestMatch('network', ref, this.matching(ref))
   }
 
   /** Network with exactly this id or name. */
   exactly(ref: string): KnownNetwork | undefined {
-    return closestTo(
+    return bestMatch(
       'network',
       ref,
       this.matching(ref).filter(each => isExact(ref, each)),

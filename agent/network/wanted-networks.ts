@@ -1,6 +1,6 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { closestTo, isExact, stableReference, type Identified } from '../../src/base/find-by-reference.ts'
+import { bestMatch, isExact, stableReference, type Identified } from '../../src/base/find-by-reference.ts'
 import type { NetworkedContainer } from './container-networks.ts'
 import type { KnownNetworks } from './known-networks.ts'
 import { modeNetwork, networkRefs } from './overlay/attachable-endpoints.ts'
@@ -38,12 +38,13 @@ export class WantedNetworks {
   async named(container: NetworkedContainer): Promise<NetworkedContainer> {
     const modeRef = networkRefs({ ...container, endpoints: {} })[0]
     if (modeRef === undefined && container.hasLeftMode !== true) return container
-    const main = modeRef === undefined ? undefined : await this.find(modeRef)
-    const mode = main === undefined || isExact(modeNetwork(container), main) ? container.mode : main.id
+    const networkOfMode = modeRef === undefined ? undefined : await this.find(modeRef)
+    const mode =
+      networkOfMode === undefined || isExact(modeNetwork(container), networkOfMode) ? container.mode : networkOfMode.id
     const endpoints: Record<string, EndpointSettings> = {}
     for (const [ref, settings] of Object.entries(container.endpoints)) {
       const found = await this.find(ref)
-      const name = found.id === main?.id ? modeNetwork({ mode }) : stableReference(ref, found)
+      const name = found.id === networkOfMode?.id ? modeNetwork({ mode }) : stableReference(ref, found)
       endpoints[name] = { ...endpoints[name], ...settings }
     }
     return { ...container, mode, endpoints }
@@ -59,7 +60,7 @@ export class WantedNetworks {
     const isUnambiguous =
       localMatches.some(each => isExact(ref, each)) || (localMatches.length > 0 && ref.length >= UNIQUE_LENGTH)
     const clusterMatch = isUnambiguous ? undefined : await this.#askCluster(ref, localMatches.length > 0)
-    const found = closestTo<Identified>(
+    const found = bestMatch<Identified>(
       'network',
       ref,
       clusterMatch === undefined ? localMatches : [...localMatches, clusterMatch],

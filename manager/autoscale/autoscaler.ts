@@ -110,7 +110,7 @@ export class Autoscaler implements AsyncDisposable {
     const replicas = replicasOf(service.spec)
     // Zero replicas disable autoscaling, and a rolling update changes the replicas itself.
     if (replicas === 0 || isUpdating(service)) return
-    const readings = await this.#read(service, settings, known.sinceMs, signal)
+    const readings = await this.#readMetrics(service, settings, known.sinceMs, signal)
     const [nowMs, view] = [clock.nowMs(), store.view()]
     const status = service.autoscale ?? NO_STATUS
     const outcome = decideReplicas({
@@ -145,7 +145,7 @@ export class Autoscaler implements AsyncDisposable {
     }
   }
 
-  async #read(
+  async #readMetrics(
     service: Service,
     settings: AutoscaleSettings,
     sinceMs: number,

@@ -6,7 +6,7 @@ import { hasHttpIngress, HTTP_INGRESS, isIngressNode } from '../../src/api/swarm
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import { routeConflicts, TAKES_ROUTES_FROM, takesFromLabel } from '../../src/api/swarm/http/route-conflicts.ts'
 import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
-import { NOT_YET_MS, ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { UNCOMMITTED_TIME_MS, ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { settleRoutes, type Claimant } from '../../src/api/swarm/http/settle-routes.ts'
 import { EXPOSED_BY_DEFAULT, isExposedByDefault, isHidden } from '../../src/api/swarm/http/traefik/exposure.ts'
 import type { Cluster, Service } from '../../src/api/generated/objects.ts'
@@ -31,7 +31,7 @@ export type PlannedServices = ReadonlyMap<string, Service>
 export function checkHttpRoutes(
   view: StoreView,
   spec: ServiceSpec,
-  routes: ServiceRoutes,
+  routeCache: ServiceRoutes,
   before: Service | undefined,
   planned: PlannedServices = new Map(),
 ): void {
@@ -39,15 +39,15 @@ export function checkHttpRoutes(
   const service =
     before === undefined
       ? { ...make('Service', {}), spec }
-      : routes.withTimes({ ...before, spec }, before, view.cluster(), NOT_YET_MS)
-  const found = [...faults(view, service, routes, planned), ...unsupported(view, spec, routes)]
+      : routeCache.withTimes({ ...before, spec }, before, view.cluster(), UNCOMMITTED_TIME_MS)
+  const found = [...routeFaults(view, service, routeCache, planned), ...unsupportedLabelFaults(view, spec, routeCache)]
   if (found.length === 0) return
   // The faults from before this change.
   const known = new Set([
-    ...(before === undefined ? [] : faults(view, before, routes, new Map())),
+    ...(before === undefined ? [] : routeFaults(view, before, routeCache, new Map())),
     // Also tolerate the previous spec's unsupported labels, so that a rollback can return to it.
     ...[before?.spec, before?.previousSpec].flatMap(each =>
-      each === undefined ? [] : unsupported(view, each, routes),
+      each === undefined ? [] : unsupportedLabelFaults(view, each, routeCache),
     ),
   ])
   const reason = found.find(each => !known.has(each))
@@ -72,11 +72,11 @@ export function checkExposure(view: StoreView, next: Cluster): void {
   const cluster = view.cluster()
   if (!hasHttpIngress(cluster) || !hasHttpIngress(next) || isExposedByDefault(cluster) || !isExposedByDefault(next))
     return
-  const routes = new ServiceRoutes()
-  const served = view.list('service').map(service => routes.claimant(service, cluster))
+  const routeCache = new ServiceRoutes()
+  const served = view.list('service').map(service => routeCache.claimant(service, cluster))
   for (const service of view.list('service')) {
     if (!isHidden(service.spec?.annotations?.labels ?? {}, cluster)) continue
-    const claimant = { ...routes.claimant(service, next), times: { sinceMs: NOT_YET_MS, laterMs: {} } }
+    const claimant = { ...routeCache.claimant(service, next), times: { sinceMs: UNCOMMITTED_TIME_MS, laterMs: {} } }
     const [reason] = conflicts(claimant, served)
     if (reason !== undefined)
       throw invalidSpec(
@@ -86,7 +86,12 @@ export function checkExposure(view: StoreView, next: Cluster): void {
 }
 
 /** Why the ingress cannot serve the service's routes. @param known the cache of all services' parsed route labels */
-function faults(view: StoreView, service: Service, known: ServiceRoutes, planned: PlannedServices): readonly string[] {
+function routeFaults(
+  view: StoreView,
+  service: Service,
+  known: ServiceRoutes,
+  planned: PlannedServices,
+): readonly string[] {
   const { spec } = service
   if (spec === undefined) return []
   const cluster = view.cluster()
@@ -147,7 +152,7 @@ function conflicts(claimant: Claimant, others: readonly Claimant[]): readonly st
   return [...routeConflicts(claimant, others), ...claimant.routes.flatMap(route => overruled.get(route) ?? [])]
 }
 
-function unsupported(view: StoreView, spec: ServiceSpec, known: ServiceRoutes): readonly string[] {
+function unsupportedLabelFaults(view: StoreView, spec: ServiceSpec, known: ServiceRoutes): readonly string[] {
   const read = servedRoutes(view, spec, known)
   return typeof read === 'object' ? read.unsupported.map(({ text }) => text) : []
 }

@@ -28,13 +28,13 @@ export function checkSpec(
   hooks: readonly AdmissionHooks[],
   spec: ServiceSpec,
   before: Service | undefined,
-  routes: ServiceRoutes,
-  planned?: PlannedServices,
+  routeCache: ServiceRoutes,
+  servicesAfterDeployment?: PlannedServices,
 ): ServiceSpec {
-  for (const each of hooks) each.checkSpec?.(view, spec, before, routes)
+  for (const each of hooks) each.checkSpec?.(view, spec, before, routeCache)
   const checked = checkService(view, spec, before?.id ?? '')
   refuseImpossible(checked, before?.spec)
-  checkHttpRoutes(view, checked, routes, before, planned)
+  checkHttpRoutes(view, checked, routeCache, before, servicesAfterDeployment)
   checkPowers(view, spec, before?.spec)
   checkLabelVersions(view, spec, before?.spec)
   return checked
@@ -73,12 +73,12 @@ export function checkRollback(
   hooks: readonly AdmissionHooks[],
   service: Service,
   earlier: ServiceSpec | undefined,
-  routes = new ServiceRoutes(),
+  routeCache = new ServiceRoutes(),
 ): void {
   if (earlier === undefined) return
   const rolledBack = { ...service, spec: earlier, previousSpec: service.spec }
   try {
-    checkSpec(view, hooks, earlier, { ...service, previousSpec: earlier }, routes)
+    checkSpec(view, hooks, earlier, { ...service, previousSpec: earlier }, routeCache)
     refuseWaitingForItself(view, rolledBack)
     const known = sharingProblemsOf(view, service)
     const problem = sharingProblemsOf(view, rolledBack).find(each => !known.includes(each))

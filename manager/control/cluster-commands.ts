@@ -11,7 +11,7 @@ import { checkDashboard } from './check-dashboard.ts'
 import { checkExposure, checkIngressPorts } from './check-http-routes.ts'
 import { findObject } from '../store/find-object.ts'
 import { growIngress } from './grow-ingress.ts'
-import type { RootPlan } from './plan-root.ts'
+import type { RootPlan } from './plan-root-ca.ts'
 
 /** Creates random secrets. Transactions can run twice, and each call returns a new value. */
 export interface ClusterSecrets {

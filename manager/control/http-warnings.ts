@@ -20,15 +20,15 @@ const LINES_SHOWN = 5
 export function httpWarnings(
   view: StoreView,
   service: Service,
-  routes: ServiceRoutes,
+  routeCache: ServiceRoutes,
   nowMs: number,
 ): readonly string[] {
   const { spec } = service
   if (spec === undefined || !hasHttpIngress(view.cluster())) return []
-  const read = servedRoutes(view, spec, routes)
+  const read = servedRoutes(view, spec, routeCache)
   const labelWarnings = [
     ...exposureWarnings(view, spec.annotations?.labels ?? {}),
-    ...[...labelMistakes(spec), ...protectionNotes(service, view.cluster(), routes)].map(
+    ...[...labelMistakes(spec), ...protectionNotes(service, view.cluster(), routeCache)].map(
       ({ message, remedy }) => `${message}; ${remedy}`,
     ),
   ]
@@ -36,9 +36,9 @@ export function httpWarnings(
   return [
     ...labelWarnings,
     ...read.unsupported.map(({ text }) => text),
-    ...[...new Set(read.routes.flatMap(userSecretsOf))].flatMap(name => userWarnings(view, name)),
+    ...[...new Set(read.routes.flatMap(userSecretsOf))].flatMap(name => htpasswdWarnings(view, name)),
     ...ownCertificateWarnings(view, read.routes, nowMs),
-    ...conflictWarnings(view, service, routes),
+    ...conflictWarnings(view, service, routeCache),
   ]
 }
 
@@ -55,7 +55,7 @@ function exposureWarnings(view: StoreView, labels: Labels): readonly string[] {
   ]
 }
 
-function userWarnings(view: StoreView, name: string): readonly string[] {
+function htpasswdWarnings(view: StoreView, name: string): readonly string[] {
   const lines = htpasswdLines(decodeTextFile(view.findByName('secret', name)?.spec?.data))
   if (readHtpasswd(lines).length === 0) return [`secret ${name} has no user who can log in, so its routes answer 503`]
   const numbers = unusableLines(lines)
@@ -65,12 +65,12 @@ function userWarnings(view: StoreView, name: string): readonly string[] {
 }
 
 /** Warns about routes and certificates that the service loses to others, and certificates that others lose to it. */
-function conflictWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
+function conflictWarnings(view: StoreView, service: Service, routeCache: ServiceRoutes): readonly string[] {
   const cluster = view.cluster()
-  const claimant = routes.claimant(service, cluster)
+  const claimant = routeCache.claimant(service, cluster)
   const others = view
     .list('service')
-    .flatMap(other => (other.id === claimant.id ? [] : routes.claimant(other, cluster)))
+    .flatMap(other => (other.id === claimant.id ? [] : routeCache.claimant(other, cluster)))
   const { served, lost, certificates, overruled } = settleRoutes([claimant, ...others])
   const ownRoutes = new Set<unknown>(claimant.routes)
   const isSourceMissing =

@@ -2,7 +2,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { findExposure, type RoutingState } from '../../src/api/swarm/http/protection.ts'
-import { NOT_YET_MS, type ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { UNCOMMITTED_TIME_MS, type ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 
@@ -18,13 +18,13 @@ interface ChangeOptions {
  */
 export function keepingProtection<T>(
   tx: StoreTx,
-  routes: ServiceRoutes,
+  routeCache: ServiceRoutes,
   change: () => T,
   { isRollback = false, stack }: ChangeOptions = {},
 ): T {
   const stateWith = (others: readonly Service[]): RoutingState => ({
     cluster: tx.cluster(),
-    services: [...tx.list('service'), ...others].filter(service => routes.of(service).length > 0),
+    services: [...tx.list('service'), ...others].filter(service => routeCache.of(service).length > 0),
   })
   const before = stateWith(stack === undefined ? [] : justRemoved(tx, stack))
   const result = change()
@@ -34,7 +34,7 @@ export function keepingProtection<T>(
     before.cluster === after.cluster &&
     before.services.length === after.services.length &&
     before.services.every(({ spec }, at) => spec === after.services[at]?.spec)
-  const reason = isSame ? undefined : findExposure(before, after, routes, isRollback)
+  const reason = isSame ? undefined : findExposure(before, after, routeCache, isRollback)
   if (reason !== undefined) throw invalidSpec(reason)
   return result
 }
@@ -47,6 +47,6 @@ function justRemoved(view: StoreView, stack: string): readonly Service[] {
   return (view.get('stack', stack)?.revisions.at(-1)?.services ?? []).flatMap(spec => {
     const name = spec.annotations?.name ?? ''
     if (view.findByName('service', name) !== undefined) return []
-    return { ...make('Service', { id: name, meta: { createdAtMs: NOT_YET_MS } }), spec }
+    return { ...make('Service', { id: name, meta: { createdAtMs: UNCOMMITTED_TIME_MS } }), spec }
   })
 }

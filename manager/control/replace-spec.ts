@@ -39,13 +39,13 @@ type History = Pick<Service, 'previousSpec' | 'previousSpecVersion' | 'previousS
 
 /** The history of a service once `next` has replaced its present spec. */
 export function historyAfter(view: StoreView, service: Service, next: ServiceSpec | undefined, nowMs: number): History {
-  const known = lastGoodOf(service)
+  const lastGood = lastGoodOf(service)
   if (isJobMode(serviceMode(service))) return asPrevious(service, true)
   // Scaling and label changes say nothing about whether the spec is good.
-  if (known?.spec === undefined && haveSameTasks(service.spec, next)) return asPrevious(service, true)
+  if (lastGood?.spec === undefined && haveSameTasks(service.spec, next)) return asPrevious(service, true)
   const { spec, specVersion } = service
   const isGood = hasRunWell(view, service, nowMs)
-  return { ...asPrevious(service, isGood), lastGood: isGood ? { spec, specVersion } : (known ?? { specVersion: 0 }) }
+  return { ...asPrevious(service, isGood), lastGood: isGood ? { spec, specVersion } : (lastGood ?? { specVersion: 0 }) }
 }
 
 /**

@@ -6,7 +6,7 @@ import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { blobIdsOf, blobNameOf, type Blob, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
+import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 import { isSameContent } from './same-content.ts'
 
 export type RevisionContent = Pick<StackRevision, 'networks' | 'secrets' | 'configs' | 'services'>
@@ -20,7 +20,7 @@ export function currentContent(view: StoreView, name: string): RevisionContent {
     networks: networks.flatMap(({ spec }) => spec ?? []),
     secrets: secrets.map(blobOf),
     configs: configs.map(blobOf),
-    services: services.flatMap(service => askedSpec(view, service) ?? []),
+    services: services.flatMap(service => clientSpecOf(view, service) ?? []),
   }
 }
 
@@ -91,14 +91,14 @@ export function specIn({ services }: RevisionContent, name: string): ServiceSpec
 /** Whether the revision gives the service the tasks that it has now, with the same data in its secrets and configs. */
 export function hasVersionOf(view: StoreView, revision: StackRevision, service: Service): boolean {
   return (
-    haveSameTasks(specIn(revision, nameOf(service)), askedSpec(view, service)) &&
+    haveSameTasks(specIn(revision, nameOf(service)), clientSpecOf(view, service)) &&
     blobsOf(view, service).every(use => (blobIdIn(revision, use) ?? use.id) === use.id)
   )
 }
 
 /** Whether the service is exactly as in the revision, including its replicas and labels. */
 export function hasSpecOf(view: StoreView, revision: StackRevision, service: Service): boolean {
-  const [revisionSpec, currentSpec] = [specIn(revision, nameOf(service)), askedSpec(view, service)].map(
+  const [revisionSpec, currentSpec] = [specIn(revision, nameOf(service)), clientSpecOf(view, service)].map(
     spec => spec && plainServiceSpec(spec),
   )
   return isSameContent(revisionSpec, currentSpec) && hasVersionOf(view, revision, service)

@@ -9,7 +9,7 @@ import { isMigration } from '../start-order/condition.ts'
 import { isRestartDue } from '../start-order/start-order.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
-import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
+import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 import { hasRunWell } from './replace-spec.ts'
 import { hasVersionOf } from './revision-content.ts'
 
@@ -19,7 +19,7 @@ type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'servic
  * The state of a revision. Managers up to 0.3.0 record no outcome, only two flags: `unapproved` (it has failed or was
  * superseded) and `unconfirmed` (a client has watched it, and it has not succeeded).
  */
-export function stateIn({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
+export function revisionState({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
   const { outcome, unapproved, unconfirmed } = revision
   if (unapproved === true) return outcome?.state === 'superseded' ? 'superseded' : 'failed'
   if (outcome?.state === 'succeeded') return 'succeeded'
@@ -122,7 +122,8 @@ export function replacedRevision(
   const last = stack?.revisions.at(-1)
   if (stack === undefined || last === undefined) return undefined
   const { onFailure, ...revision } = last
-  if (stateIn(stack, last) !== 'running') return onFailure === undefined ? last : { ...revision, rollbackNote: reason }
+  if (revisionState(stack, last) !== 'running')
+    return onFailure === undefined ? last : { ...revision, rollbackNote: reason }
   const rolledBackService = last.awaited
     .flatMap(each => view.findByName('service', each) ?? [])
     .find(each => each.rollout?.isRolledBack)
@@ -145,7 +146,7 @@ export function endingRevision<T>(tx: StoreTx, service: Service, nowMs: number, 
   const isStopped = next.spec?.replicated?.replicas === 0 && service.spec?.replicated?.replicas !== 0
   // A change of any kind erases the failure of an update that was rolled back.
   const hidesFailure = service.rollout?.isRolledBack === true && next.rollout?.isRolledBack !== true
-  if (isStopped || hidesFailure || !haveSameTasks(askedSpec(tx, service), askedSpec(tx, next)))
+  if (isStopped || hidesFailure || !haveSameTasks(clientSpecOf(tx, service), clientSpecOf(tx, next)))
     tx.update('stack', { ...stack, revisions: stack.revisions.with(-1, replaced) })
   return result
 }

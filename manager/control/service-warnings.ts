@@ -22,17 +22,17 @@ export function serviceWarnings(
   hooks: readonly AdmissionHooks[],
   service: Service,
   nowMs: number,
-  routes = new ServiceRoutes(),
+  routeCache = new ServiceRoutes(),
 ): readonly string[] {
   const { previousSpec } = service
   const before = previousSpec === undefined ? undefined : { ...service, spec: previousSpec }
-  const known = before === undefined ? [] : warningsOf(view, hooks, before)
-  const warnings = warningsOf(view, hooks, service).filter(warning => !known.includes(warning))
+  const earlierWarnings = before === undefined ? [] : warningsOf(view, hooks, before)
+  const warnings = warningsOf(view, hooks, service).filter(warning => !earlierWarnings.includes(warning))
   const changes =
     before === undefined
       ? []
       : [...mountChangeWarnings(view, before, service), ...firstStartWarnings(view, before, service)]
-  return [...new Set([...warnings, ...changes, ...httpWarnings(view, service, routes, nowMs)])]
+  return [...new Set([...warnings, ...changes, ...httpWarnings(view, service, routeCache, nowMs)])]
 }
 
 function warningsOf(view: StoreView, hooks: readonly AdmissionHooks[], service: Service): readonly string[] {

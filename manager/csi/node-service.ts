@@ -37,18 +37,18 @@ export function registerClusterVolumes(server: Pick<RpcServer, 'handle'>, deps: 
 async function poll(
   { store, clock }: Deps,
   nodeId: string,
-  known: string,
+  knownRevision: string,
   signal: AbortSignal,
 ): Promise<PollAssignmentsResponse> {
   const view = store.view()
   const first = assignmentsOf(view, nodeId)
-  if (first.revision !== known) return first
+  if (first.revision !== knownRevision) return first
   const limit = new AbortController()
   const timer = clock.after(POLL_WAIT_MS, () => limit.abort(new Error('nothing has changed')))
   try {
     for await (const { changes } of store.watchAfter(view.version, AbortSignal.any([signal, limit.signal]))) {
       const isRelevant = changes.some(change => concerns(change, nodeId))
-      if (isRelevant && assignmentsOf(store.view(), nodeId).revision !== known) break
+      if (isRelevant && assignmentsOf(store.view(), nodeId).revision !== knownRevision) break
     }
   } catch (error) {
     if (!limit.signal.aborted && !hasCode(error, 'lagged')) throw error

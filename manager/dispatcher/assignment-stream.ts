@@ -34,9 +34,9 @@ export async function* streamAssignments(
   deps: AssignmentStreamDeps,
   session: NodeSession,
   request: AssignmentsRequest,
-  caller: AbortSignal,
+  callerSignal: AbortSignal,
 ): AsyncIterable<AssignmentsMessage> {
-  const { changed, signal } = session.open('assignments', caller)
+  const { changed, signal } = session.open('assignments', callerSignal)
   const pacer = new SendPacer(deps.clock, deps.sessionCount)
   session.takesNetworkChanges = request.takesNetworkChanges === true
   if (deps.completeRounds.isNeeded)

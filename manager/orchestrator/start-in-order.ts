@@ -51,12 +51,12 @@ function withWaitsFor({ waitsFor: _, status, ...task }: Task, waitsFor: string |
 export function followUpdates(plan: ServicePlan): void {
   const { service, order } = plan
   if (order === undefined || service.spec?.task === undefined || isJobMode(serviceMode(service))) return
-  const { dependencyUpdatedAtMs: followedMs } = order
+  const { dependencyUpdatedAtMs: updatedAtMs } = order
   // `followedUntilMs` is the time of the last dependency update that has been handled.
-  if (followedMs <= (service.followedUntilMs ?? 0) || hasUnfinishedUpdate(service)) return
+  if (updatedAtMs <= (service.followedUntilMs ?? 0) || hasUnfinishedUpdate(service)) return
   const predatesUpdate = (task: Task): boolean =>
-    occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < followedMs
-  if (!plan.tasks().some(predatesUpdate)) return plan.updateService({ ...service, followedUntilMs: followedMs })
+    occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < updatedAtMs
+  if (!plan.tasks().some(predatesUpdate)) return plan.updateService({ ...service, followedUntilMs: updatedAtMs })
   const { updateStatus: _, ...rest } = service
   plan.updateService({
     ...rest,
@@ -66,6 +66,6 @@ export function followUpdates(plan: ServicePlan): void {
     previousSpecVersion: service.specVersion,
     previousSpecFailed: undefined,
     lastGood: lastGoodAfterRestart(service),
-    followedUntilMs: followedMs,
+    followedUntilMs: updatedAtMs,
   })
 }

@@ -14,7 +14,7 @@ const MARGIN = 4
 const DELAY_WINDOW_MS = 30_000
 /** A full garbage collection stalls a manager for up to a second per this many objects. */
 const OBJECTS_PER_FACTOR = 100_000
-const FACTOR_OF_LARGE_MAX = 10
+const LARGE_STATE_FACTOR_MAX = 10
 
 export interface TickerOptions {
   readonly node: RawNode
@@ -135,7 +135,7 @@ export class Ticker implements Disposable {
 
 /** The minimum election timeout multiplier for a state of this size, whose GC pauses come without warning. */
 function factorOfState(objectCount: number): number {
-  return Math.min(FACTOR_OF_LARGE_MAX, 1 + Math.floor(objectCount / OBJECTS_PER_FACTOR))
+  return Math.min(LARGE_STATE_FACTOR_MAX, 1 + Math.floor(objectCount / OBJECTS_PER_FACTOR))
 }
 
 /**

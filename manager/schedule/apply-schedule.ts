@@ -38,17 +38,17 @@ export function isSwarmCronjob({ spec }: Service): boolean {
  * one write, so a new leader neither repeats nor skips one.
  */
 export function applySchedule(view: StoreView, service: Service, nowMs: number): Service {
-  const known = service.schedule
+  const storedStatus = service.schedule
   const settings = tryScheduleLabels(service.spec?.annotations?.labels ?? {})
   if (settings === undefined) return withoutSchedule(service)
   if (typeof settings === 'string') return withScheduleSuspended(service, settings)
   const other = view.list('service').find(isSwarmCronjob)?.spec?.annotations?.name
   if (other !== undefined)
     return withScheduleSuspended(service, `left to the service ${other}, which reads the same labels`)
-  if (known?.schedule !== settings.text || known.plannedAtMs > nowMs + CLOCK_ERROR_MS)
-    return withStatus(service, planNext({ ...INITIAL_STATUS, ...known, message: '' }, settings, nowMs))
-  if (known.nextRunMs === 0 || known.nextRunMs > nowMs) return service
-  return runDue(view, service, known, settings, nowMs)
+  if (storedStatus?.schedule !== settings.text || storedStatus.plannedAtMs > nowMs + CLOCK_ERROR_MS)
+    return withStatus(service, planNext({ ...INITIAL_STATUS, ...storedStatus, message: '' }, settings, nowMs))
+  if (storedStatus.nextRunMs === 0 || storedStatus.nextRunMs > nowMs) return service
+  return runDue(view, service, storedStatus, settings, nowMs)
 }
 
 /**
@@ -98,9 +98,9 @@ function planNext(status: ScheduleStatus, settings: ScheduleSettings, nowMs: num
 }
 
 function withScheduleSuspended(service: Service, message: string): Service {
-  const known = service.schedule
-  if (known?.schedule === '' && known.message === message) return service
-  return withStatus(service, { ...INITIAL_STATUS, lastRunMs: known?.lastRunMs ?? 0, message })
+  const storedStatus = service.schedule
+  if (storedStatus?.schedule === '' && storedStatus.message === message) return service
+  return withStatus(service, { ...INITIAL_STATUS, lastRunMs: storedStatus?.lastRunMs ?? 0, message })
 }
 
 function withoutSchedule(service: Service): Service {

@@ -34,15 +34,15 @@ export function bindVolumes(
     const isElsewhere = homes.length > 0 && !homes.some(home => home.nodeId === node.id)
     if ((isElsewhere || doubt !== undefined) && !isRunning) return undefined
     const all = view.volumesNamed(name)
-    const known = all.find(({ nodeId }) => nodeId === node.id)
-    const isJoining = known?.users.some(each => isSameUser(each, user)) !== true
+    const volumeOnNode = all.find(({ nodeId }) => nodeId === node.id)
+    const isJoining = volumeOnNode?.users.some(each => isSameUser(each, user)) !== true
     // Drop a removed service's claims on all nodes at once. Otherwise, if recreated, it would find only leftovers.
     const stays = (each: VolumeUser): boolean =>
       !isSameUser(each, user) && (!isJoining || view.findByName('service', each.service) !== undefined)
     for (const other of all)
-      if (other !== known && !other.users.every(stays))
+      if (other !== volumeOnNode && !other.users.every(stays))
         writes.push(update({ ...other, users: other.users.filter(stays) }))
-    if (known === undefined) {
+    if (volumeOnNode === undefined) {
       const hasData = isRunning || inventories.holdersOf(name).includes(node.id)
       // The store version keeps the id unique if the same task needs a new record after its volume was removed.
       const volume = newVolume(`${task.id}-${view.version}-${index}`, name, node, hasData)
@@ -58,12 +58,12 @@ export function bindVolumes(
       ids.push(volume.id)
       continue
     }
-    ids.push(known.id)
+    ids.push(volumeOnNode.id)
     const next = withHostnameOf(
-      isJoining ? { ...known, users: [...known.users.filter(stays), user] } : known,
+      isJoining ? { ...volumeOnNode, users: [...volumeOnNode.users.filter(stays), user] } : volumeOnNode,
       taskWithHostname,
     )
-    if (next !== known) writes.push(update(next))
+    if (next !== volumeOnNode) writes.push(update(next))
   }
   return { task: { ...taskWithHostname, volumes: { note: '', ...task.volumes, ids } }, writes }
 }

@@ -25,11 +25,11 @@ export function explainPlacement(
   const all = [...createFilters(task, surroundings), homes.filterOf(homes.needsOf(task)) ?? []].flat()
   const filters = stateOf(task) === 'pending' && new Replacements(view).has(task) ? allowingNearlyFull(all) : all
   const isPreassigned = task.slot === 0 && task.nodeId !== ''
-  const asked = [...loads.values()].filter(({ node }) => !isPreassigned || node.id === task.nodeId)
+  const candidates = [...loads.values()].filter(({ node }) => !isPreassigned || node.id === task.nodeId)
   return {
     taskId: task.id,
     summary: `${summaryOf(task, view.get('node', task.nodeId))}${moveOf(task, view)}`,
-    nodes: surroundings.clusterVolumes.without(task, () => asked.map(load => nodePlacement(filters, load))),
+    nodes: surroundings.clusterVolumes.without(task, () => candidates.map(load => nodePlacement(filters, load))),
   }
 }
 
@@ -53,19 +53,20 @@ function moveOf({ move, restart }: Task, view: StoreView): string {
 function summaryOf(task: Task, node: Node | undefined): string {
   const state = stateOf(task)
   const err = task.status?.err ?? ''
-  const on = node?.description?.hostname || task.nodeId
+  const hostname = node?.description?.hostname || task.nodeId
   if (isTerminal(state)) return `has ended: ${state}${err === '' ? '' : ` (${err})`}`
   if (!isTaskDesired(task)) return 'is being stopped'
   if (task.waitsFor !== undefined) return `waits for ${task.waitsFor}`
   if (state === 'new') return `waits for addresses and ports${err === '' ? '' : `: ${err}`}`
   if (state === 'pending') return `waits for a node: ${err === '' ? 'it is about to be placed' : err}`
   if (state === 'running')
-    return `runs on ${on}${task.status?.warning === undefined ? '' : `; warning: ${task.status.warning}`}`
-  if (node !== undefined && node.status?.state !== 'ready') return `waits for ${on}, which is ${node.status?.state}`
-  if (state === 'assigned') return `waits until ${on} has taken it`
-  if (state === 'preparing') return `waits for ${on} to have its image, networks and volumes`
-  if (state === 'ready' && task.desiredState === 'ready') return `waits on ${on} for its turn: ${turnOf(task)}`
-  return `is ${state} on ${on}`
+    return `runs on ${hostname}${task.status?.warning === undefined ? '' : `; warning: ${task.status.warning}`}`
+  if (node !== undefined && node.status?.state !== 'ready')
+    return `waits for ${hostname}, which is ${node.status?.state}`
+  if (state === 'assigned') return `waits until ${hostname} has taken it`
+  if (state === 'preparing') return `waits for ${hostname} to have its image, networks and volumes`
+  if (state === 'ready' && task.desiredState === 'ready') return `waits on ${hostname} for its turn: ${turnOf(task)}`
+  return `is ${state} on ${hostname}`
 }
 
 function turnOf({ restart }: Task): string {

@@ -31,11 +31,12 @@ function countTask(view: StoreView, load: NodeLoad, task: Task, times: 1 | -1): 
     else load.remove(task)
   } else if (state === 'failed' || state === 'rejected') {
     if (times < 0) load.removeFailure(groupKey(task), task.id)
-    else if (wasPlaced(view, task)) load.addFailure(groupKey(task), task.id, task.status?.appliedAtMs ?? 0)
+    else if (isNodeChosenByScheduler(view, task))
+      load.addFailure(groupKey(task), task.id, task.status?.appliedAtMs ?? 0)
   }
 }
 
-function wasPlaced(view: StoreView, task: Task): boolean {
+function isNodeChosenByScheduler(view: StoreView, task: Task): boolean {
   const service = view.get('service', task.serviceId)
   return service !== undefined && (serviceMode(service) === 'replicated' || serviceMode(service) === 'replicated-job')
 }

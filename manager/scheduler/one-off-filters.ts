@@ -29,7 +29,7 @@ export function oneOffFilters(
       if (view.volumesNamed(name).some(({ nodeId, move }) => nodeId === node.id && move !== undefined))
         return `volume ${name} is being moved or restored`
       if (sticky.includes(name) || inventories.hasCustomDriver(name)) return []
-      return whyNotItsData(view, inventories, { name, node, isPinned }) ?? []
+      return whyNodeIsWrongForVolume(view, inventories, { name, node, isPinned }) ?? []
     })
   return [
     {
@@ -60,7 +60,7 @@ function localVolumesOn(task: Task, node: Node): readonly string[] {
 }
 
 /** A volume that is not sticky has no record, so what the nodes report decides. */
-function whyNotItsData(
+function whyNodeIsWrongForVolume(
   view: StoreView,
   inventories: VolumeInventories,
   { name, node, isPinned }: { readonly name: string; readonly node: Node; readonly isPinned: boolean },

@@ -16,7 +16,7 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { BlobUse } from '../control/revision-content.ts'
 import { isSameContent } from '../control/same-content.ts'
 import { withErrorPrefix, stackChange } from './stack-change.ts'
-import { askedSpec, nameOf } from '../store/stack-objects.ts'
+import { clientSpecOf, nameOf } from '../store/stack-objects.ts'
 
 interface StackContext {
   /** The stack's present services. */
@@ -45,22 +45,22 @@ export function applyServices(
     if (service !== undefined) giveUpPorts(tx, service, spec, wanted)
   }
   const earlierSharingProblems = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
-  const routes = new ServiceRoutes()
+  const routeCache = new ServiceRoutes()
   // The existing services as they will be after the deployment, with new routes dated now, for the route conflict
   // check.
   const planned = new Map<string, Service>()
   for (const spec of wanted) {
     const service = existingServiceFor(spec)
     if (service !== undefined)
-      planned.set(service.id, routes.withTimes({ ...service, spec }, service, tx.cluster(), nowMs))
+      planned.set(service.id, routeCache.withTimes({ ...service, spec }, service, tx.cluster(), nowMs))
   }
   const changes = wanted.map(spec => {
     const service = existingServiceFor(spec)
     const resolved = withBlobIds(spec, blobIdOf)
     return withErrorPrefix(`service ${nameOf({ spec })}`, () =>
       service === undefined
-        ? createOne(tx, resolved, nextId(), { nowMs, routes, planned })
-        : updateOne(tx, service, withForceUpdateCounter(resolved, service), { nowMs, routes, planned }),
+        ? createOne(tx, resolved, nextId(), { nowMs, routes: routeCache, planned })
+        : updateOne(tx, service, withForceUpdateCounter(resolved, service), { nowMs, routes: routeCache, planned }),
     )
   })
   // Validate only after all services are applied, since dependencies and volumes may move between them.
@@ -71,7 +71,7 @@ export function applyServices(
       refuseWaitingForItself(tx, service)
       refuseBadSharing(tx, service.id, earlierSharingProblems, leftBehind)
     })
-    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, tx.hooks, service, nowMs, routes)] }
+    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, tx.hooks, service, nowMs, routeCache)] }
   })
 }
 
@@ -98,7 +98,9 @@ function updateOne(
   const hasNewBlobs = !isSameContent(blobsOf(before.spec), blobsOf(spec))
   const isForced = (spec.task?.forceUpdate ?? 0) > (before.spec?.task?.forceUpdate ?? 0)
   const isSame =
-    !hasNewBlobs && !isForced && isSameContent(plain(askedSpec(tx, before)), plain(askedSpec(tx, { ...before, spec })))
+    !hasNewBlobs &&
+    !isForced &&
+    isSameContent(plain(clientSpecOf(tx, before)), plain(clientSpecOf(tx, { ...before, spec })))
   const auth = spec.task?.container?.registryAuth ?? ''
   const isAuthKept = auth === '' || auth === before.spec?.task?.container?.registryAuth
   // As with the stock CLI, each deployment runs jobs again.
@@ -115,7 +117,7 @@ function updateOne(
     action: 'update',
     id,
     name,
-    before: { service: askedSpec(tx, before) },
+    before: { service: clientSpecOf(tx, before) },
     after: shownSpec(tx, id),
     dataChanged: hasNewBlobs,
   })
@@ -138,7 +140,7 @@ function plain(spec: ServiceSpec | undefined): ServiceSpec | undefined {
 
 function shownSpec(view: StoreView, id: string): { readonly service: ServiceSpec | undefined } {
   const service = view.get('service', id)
-  return { service: service === undefined ? undefined : askedSpec(view, service) }
+  return { service: service === undefined ? undefined : clientSpecOf(view, service) }
 }
 
 function blobsOf(spec: ServiceSpec | undefined): readonly string[] {

@@ -15,7 +15,7 @@ import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
 import { blobIdIn, hasSpecOf, specIn, type BlobUse } from '../control/revision-content.ts'
 import { findTarget, type RollbackTarget } from './rollback-target.ts'
 import { withErrorPrefix, stackChange } from './stack-change.ts'
-import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
+import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/
 /** Size limit of a stack file. Each revision keeps one. */
@@ -57,7 +57,7 @@ export function applyStack(
   const isPruned = request.prune || revision !== undefined
   const removed = isPruned ? orphans : []
   const changes: StackChange[] = removed.map(service => {
-    const before = { service: askedSpec(tx, service) }
+    const before = { service: clientSpecOf(tx, service) }
     return stackChange({ kind: 'service', action: 'remove', id: service.id, name: nameOf(service), before })
   })
   for (const { id } of removed) removeService(tx, id)
@@ -138,7 +138,7 @@ function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: S
   const isUnaffectedByFailure =
     request.afterFailure === true && failed?.outcome !== undefined && !failed.awaited.includes(name)
   if (isUnaffectedByFailure && present !== undefined && !hasSpecOf(view, failed, present))
-    return askedSpec(view, present) ?? spec
+    return clientSpecOf(view, present) ?? spec
   const { replicated } = present?.spec ?? {}
   const isScaled =
     deployed !== undefined && replicated !== undefined && replicated.replicas !== deployed.replicated?.replicas

@@ -5,7 +5,7 @@ import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { confine } from '../control/deployer/confine.ts'
 import { contentInUse, isSameRevision } from '../control/revision-content.ts'
-import { endedRevision, replacedRevision, stateIn } from '../control/revision-outcome.ts'
+import { endedRevision, replacedRevision, revisionState } from '../control/revision-outcome.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
@@ -54,7 +54,7 @@ function recordChange(
   const stack = tx.get('stack', name)
   const stored = stack?.revisions.at(-1)
   const isSame = stack !== undefined && stored !== undefined && isSameRevision(stored, contentInUse(tx, name))
-  const state = isSame ? stateIn(stack, stored) : undefined
+  const state = isSame ? revisionState(stack, stored) : undefined
   const policy = policyOf(tx, request)
   if (state !== 'running' && state !== 'succeeded') {
     const awaited = awaitedServices(tx, changes, state === 'failed' && request.content !== undefined, nowMs)

@@ -31,12 +31,12 @@ export function forecast(
   const pending = [...tx.waitingTasks('pending')]
   const serviceOf = new Map(pending.map(task => [task.id, task.serviceId]))
   const nodeOf = new Map<string, string>()
-  const nodes = new Map<string, Map<string, number>>()
+  const taskCountsByHost = new Map<string, Map<string, number>>()
   const problems = new Map<string, Map<string, number>>()
   for (const placement of planPlacements(tx, nowMs, undefined, inventories).placements) {
     const serviceId = serviceOf.get(placement.taskId) ?? ''
     if (placement.kind === 'assign') nodeOf.set(placement.taskId, placement.nodeId)
-    if (placement.kind === 'assign') count(nodes, serviceId, hostnameIn(tx, placement.nodeId))
+    if (placement.kind === 'assign') count(taskCountsByHost, serviceId, hostnameIn(tx, placement.nodeId))
     if (placement.kind === 'explain') count(problems, serviceId, placement.err)
   }
   const placed = pending.map(task => ({ ...task, nodeId: nodeOf.get(task.id) ?? '' }))
@@ -47,7 +47,7 @@ export function forecast(
     return {
       ...change,
       restarts: tasks.ending.length,
-      placements: [...(nodes.get(change.id) ?? [])].map(([hostname, tasks]) => ({ hostname, tasks })),
+      placements: [...(taskCountsByHost.get(change.id) ?? [])].map(([hostname, tasks]) => ({ hostname, tasks })),
       volumes: forecastVolumes(tx, inventories, change, { ...tasks, starting }),
       problems: [
         ...change.problems,

@@ -2,7 +2,7 @@
 import type { Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { IMAGE_UPDATES, NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { contentInUse, hasSpecOf, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import { replacedRevision, stateIn } from '../control/revision-outcome.ts'
+import { replacedRevision, revisionState } from '../control/revision-outcome.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
@@ -40,13 +40,13 @@ export function addRevision(
   if (!areStacksSupported(tx)) return
   const stack = tx.get('stack', name)
   // After scaling or an image update, keep the stack's project, but do not credit the last person who deployed it.
-  const project = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
+  const inheritedOrigin = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
   const revision: StackRevision = {
     ...note,
     ...contentInUse(tx, name),
     number: (last?.number ?? 0) + 1,
     createdAtMs: nowMs,
-    origin: note.origin ?? (project && { ...project, person: '' }),
+    origin: note.origin ?? (inheritedOrigin && { ...inheritedOrigin, person: '' }),
     outcome: runningOutcome(tx, nowMs),
     unproven: {},
   }
@@ -61,7 +61,7 @@ export function addRevision(
 /** Drops the oldest revision that a rollback would not need. */
 function trimmed(stack: Stack): Stack {
   if (stack.revisions.length <= REVISIONS_MAX) return stack
-  const good = stack.revisions.findLast(each => stateIn(stack, each) === 'succeeded')
+  const good = stack.revisions.findLast(each => revisionState(stack, each) === 'succeeded')
   const { revision, substitutes } = rollbackTarget(stack) ?? {}
   const needed = [good, revision, ...(substitutes?.values() ?? [])]
   const dropped = stack.revisions.slice(0, -1).find(each => !needed.includes(each)) ?? stack.revisions[0]

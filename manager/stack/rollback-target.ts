@@ -3,7 +3,7 @@ import type { Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { HELD_REPLICAS_LABEL, IMAGE_UPDATES, STOPPED_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { isSameRevision, specIn } from '../control/revision-content.ts'
-import { stateIn } from '../control/revision-outcome.ts'
+import { revisionState } from '../control/revision-outcome.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { isAwaited } from './restored-jobs.ts'
 
@@ -19,7 +19,7 @@ export interface RollbackTarget {
 /** The newest good revision before the latest deployment; undefined if there is none. */
 export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
   const { revisions } = stack
-  const hasFailed = (revision: StackRevision): boolean => stateIn(stack, revision) === 'failed'
+  const hasFailed = (revision: StackRevision): boolean => revisionState(stack, revision) === 'failed'
   // A failed image update undoes itself, so whoever rolls back then means the deployment before it.
   const latest = revisions.findLast(each => each.client !== IMAGE_UPDATES || !hasFailed(each))
   if (latest === undefined) return undefined
@@ -55,7 +55,7 @@ function startedAsIn(latest: StackRevision, revision: StackRevision): StackRevis
 }
 
 function isGood(stack: Stack, revision: StackRevision): boolean {
-  const state = stateIn(stack, revision)
+  const state = revisionState(stack, revision)
   // A revision can succeed while other services are broken. Reject it if all are, or if an awaited migration is.
   const broken = revision.services.filter(spec => revision.unproven[nameOf({ spec })] === true)
   if (broken.some(spec => broken.length === revision.services.length || isAwaited(revision, spec))) return false

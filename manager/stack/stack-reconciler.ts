@@ -7,7 +7,7 @@ import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import { endedRevision, judgeRevision, stateIn, withUpdatedUnproven } from '../control/revision-outcome.ts'
+import { endedRevision, judgeRevision, revisionState, withUpdatedUnproven } from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
 import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
@@ -96,7 +96,8 @@ export class StackReconciler implements Reconciler {
     if (revisions.some((revision, at) => revision !== stack.revisions[at])) return write({ ...stack, revisions })
     const adopted = adopt(view, stack, last, nowMs)
     if (adopted !== undefined) return adopted
-    if (stateIn(stack, last) !== 'running') return last.onFailure && this.#applyFailurePolicy(view, stack, last, nowMs)
+    if (revisionState(stack, last) !== 'running')
+      return last.onFailure && this.#applyFailurePolicy(view, stack, last, nowMs)
     const verdict = judgeRevision(view, stack.id, last)
     if (verdict.state !== 'running') return withNewest(stack, endedRevision(view, last, verdict, nowMs))
     // Scaling during a deployment must not take the deployment's place, or its rollback would be lost.
@@ -105,8 +106,8 @@ export class StackReconciler implements Reconciler {
 
   /** Carries out the failure policy of a failed revision, or notes why not. */
   #applyFailurePolicy(view: StoreView, stack: Stack, failed: StackRevision, nowMs: number): Decision {
-    const { onFailure: { removesNewStack = false, deployerStacks = [] } = {}, ...left } = failed
-    const giveUp = (rollbackNote?: string): Decision => withNewest(stack, { ...left, rollbackNote })
+    const { onFailure: { removesNewStack = false, deployerStacks = [] } = {}, ...withoutPolicy } = failed
+    const giveUp = (rollbackNote?: string): Decision => withNewest(stack, { ...withoutPolicy, rollbackNote })
     const removes = removesNewStack && failed.number === 1
     if (!removes && rollbackTarget(stack) === undefined) return giveUp()
     // `docker stack rm` removes one service after another, and a rollback would bring them back.

@@ -12,7 +12,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, StoreTx, StoreView } from './object-store.ts'
 
 /** Kinds that predate `Cluster.managerCapability`, with the ability that each requires. */
-const UNNOTED_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
+const LEGACY_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
   ['stack', 'stacks'],
   ['volume', 'sticky-volumes'],
   ['clustervolume', 'cluster-volumes'],
@@ -60,7 +60,7 @@ export function requireOfManagers(tx: StoreTx, ability: Ability, what: string): 
 export function refuseOldManager(view: StoreView, who: string, capability = UNNUMBERED_MAX): void {
   const needed = Math.max(
     view.cluster()?.managerCapability ?? 0,
-    ...UNNOTED_KINDS.map(([kind, ability]) => (view.list(kind).length > 0 ? capabilityFor(ability) : 0)),
+    ...LEGACY_KINDS.map(([kind, ability]) => (view.list(kind).length > 0 ? capabilityFor(ability) : 0)),
   )
   if (capability >= needed) return
   throw new ShoalError(

@@ -36,7 +36,7 @@ export function nameOf({ spec }: Named): string {
  * cluster changes itself are left out: replicas of autoscaled and scheduled services, and the counter of forced
  * updates.
  */
-export function askedSpec(view: StoreView, { spec, autoscale, schedule }: Service): ServiceSpec | undefined {
+export function clientSpecOf(view: StoreView, { spec, autoscale, schedule }: Service): ServiceSpec | undefined {
   if (spec === undefined) return undefined
   const named = withNetworkNames(view, spec)
   const isScaledByCluster = autoscale !== undefined || schedule !== undefined

@@ -94,7 +94,7 @@ function acmeFindings(context: DetectionContext, hosts: ReadonlySet<string>, acm
   if (hosts.size === 0) return []
   const statuses = context.view.list('secret').flatMap(({ certificate }) => certificate ?? [])
   const byHost = new Map(statuses.map(status => [status.host, status]))
-  const firstOf = new Map<string, string>()
+  const firstTroubleIdByCause = new Map<string, string>()
   return [...hosts].sort().flatMap(host => {
     const status = byHost.get(host)
     if (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), context.nowMs)) return []
@@ -104,8 +104,8 @@ function acmeFindings(context: DetectionContext, hosts: ReadonlySet<string>, acm
     const cause = isMissing ? 'missing' : status && refusalCauseOf(status)
     if (found.length === 0 || cause === undefined || (cause !== 'missing' && !CLUSTER_WIDE_CAUSES.includes(cause)))
       return found
-    const first = firstOf.get(cause) ?? troubleId('certificate', host)
-    firstOf.set(cause, first)
+    const first = firstTroubleIdByCause.get(cause) ?? troubleId('certificate', host)
+    firstTroubleIdByCause.set(cause, first)
     return found.map(each => ({ ...each, causedBy: [first], effect: 'Also affected' }))
   })
 }

@@ -67,7 +67,7 @@ export class CrashHistory {
     const [slot, atMs] = [taskSlotText(task), endedMs(task)]
     const before = slots.get(slot)
     if (before !== undefined && atMs <= endedMs(before.last)) return
-    const lifetimeMs = before === undefined ? Infinity : Math.max(0, atMs - restartMs(before))
+    const lifetimeMs = before === undefined ? Infinity : Math.max(0, atMs - restartAtMs(before))
     // Crashes of tasks created by an update do not count: repeated failed updates are not a crash loop.
     const added = task.restart?.byUpdate === true ? 0 : 1
     slots.set(
@@ -85,7 +85,7 @@ export class CrashHistory {
   /** Drops the crash series that are too old for another crash to extend them. */
   prune(nowMs: number): void {
     for (const [serviceId, slots] of this.#services) {
-      for (const [slot, crashes] of slots) if (nowMs > restartMs(crashes) + 2 * LIFETIME_MAX_MS) slots.delete(slot)
+      for (const [slot, crashes] of slots) if (nowMs > restartAtMs(crashes) + 2 * LIFETIME_MAX_MS) slots.delete(slot)
       if (slots.size === 0) this.#services.delete(serviceId)
     }
   }
@@ -94,23 +94,23 @@ export class CrashHistory {
 export function isLooping(crashes: CrashSeries, nowMs: number): boolean {
   const { count, firstMs, last } = crashes
   if (count < CRASHES_MIN || endedMs(last) - firstMs < SERIES_MIN_MS) return false
-  return nowMs < recoveryMs(crashes)
+  return nowMs < recoveredAtMs(crashes)
 }
 
 /** Whether the series was a crash loop, and that has ended. One more crash must not revive it. */
 function hasRecovered(crashes: CrashSeries, nowMs: number): boolean {
-  return crashes.count >= CRASHES_MIN && nowMs >= recoveryMs(crashes)
+  return crashes.count >= CRASHES_MIN && nowMs >= recoveredAtMs(crashes)
 }
 
-function recoveryMs(crashes: CrashSeries): number {
-  return restartMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * crashes.lifetimeMs)
+function recoveredAtMs(crashes: CrashSeries): number {
+  return restartAtMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * crashes.lifetimeMs)
 }
 
 /** Whether the slot's current task has clearly outlived its predecessor, although the crash loop is not over yet. */
 export function isRecovering(crashes: CrashSeries, nowMs: number): boolean {
-  return nowMs > restartMs(crashes) + QUICK_EXIT_MS + 2 * crashes.lifetimeMs
+  return nowMs > restartAtMs(crashes) + QUICK_EXIT_MS + 2 * crashes.lifetimeMs
 }
 
-function restartMs({ last }: CrashSeries): number {
+function restartAtMs({ last }: CrashSeries): number {
   return endedMs(last) + restartPolicyOf(last.spec?.restart).delayMs
 }

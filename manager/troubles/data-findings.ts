@@ -9,8 +9,8 @@ import { humanDuration } from '../../src/base/duration.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import type { SetAside, VolumeInventories } from '../store/volume-inventories.ts'
 import { withReachableCopies } from '../store/volume-records.ts'
-import { EVENT_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type DetectionContext } from './finding.ts'
-import { isUsed, volumeSubject } from './volume-findings.ts'
+import { EVENT_RETENTION_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type DetectionContext } from './finding.ts'
+import { hasDataInUse, volumeSubject } from './volume-findings.ts'
 
 /** How long in advance users are warned that the data left behind by a volume failover will be deleted. */
 const REMINDER_MS = 48 * HOUR_MS
@@ -73,7 +73,7 @@ function failoverFindings(
   oldDataText: string,
 ): readonly Finding[] {
   const { atMs, copyAtMs, hostname } = failover
-  if (nowMs > atMs + EVENT_MS) return []
+  if (nowMs > atMs + EVENT_RETENTION_MS) return []
   const subject = volumeSubject(volume)
   const loss =
     copyAtMs === 0
@@ -134,7 +134,7 @@ function expiringDataFindings(
  */
 function lostVolumeFindings({ view }: DetectionContext, volume: Volume): readonly Finding[] {
   const node = view.get('node', volume.nodeId)
-  if (volumeState(volume, node) !== 'lost' || !isUsed(view, volume)) return []
+  if (volumeState(volume, node) !== 'lost' || !hasDataInUse(view, volume)) return []
   const subject = volumeSubject(volume)
   const why = whyUnavailable(withReachableCopies(view, volume), node, view.volumesNamed(subject.name).length > 1) ?? ''
   return [
@@ -155,7 +155,7 @@ function lostVolumeFindings({ view }: DetectionContext, volume: Volume): readonl
 
 function conflictFindings({ nowMs }: DetectionContext, volume: Volume): readonly Finding[] {
   const { conflict } = volume.history ?? {}
-  if (conflict === undefined || nowMs > conflict.atMs + EVENT_MS) return []
+  if (conflict === undefined || nowMs > conflict.atMs + EVENT_RETENTION_MS) return []
   const subject = volumeSubject(volume)
   return [
     {

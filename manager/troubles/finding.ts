@@ -9,7 +9,7 @@ export const SECOND_MS = 1_000
 export const MINUTE_MS = 60 * SECOND_MS
 export const HOUR_MS = 60 * MINUTE_MS
 /** How long a one-time event stays listed, so that last night's events are still visible in the morning. */
-export const EVENT_MS = 12 * HOUR_MS
+export const EVENT_RETENTION_MS = 12 * HOUR_MS
 
 /** One observation of a trouble in one evaluation. The tracker decides whether it is listed for users. */
 export interface Finding extends TroubleDraft {

@@ -2,7 +2,7 @@ import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
-import { PATCH_MS, readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
+import { PATCH_TIMEOUT_MS, readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { isGoingDown } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
@@ -217,7 +217,7 @@ function patchFindings(node: Node): readonly Finding[] {
       key: node.id,
       subject: nodeSubject(node),
       sinceMs: mark.sinceMs,
-      graceMs: PATCH_MS,
+      graceMs: PATCH_TIMEOUT_MS,
       holdMs: 0,
       causedBy: [troubleId('node-down', node.id)],
       title: `The patch of ${name} was not finished`,

@@ -146,8 +146,8 @@ function failedRun(
   }
   const message = service.schedule?.message ?? ''
   if (isMissedRun(message)) return [{ ...base, title: `${run} was missed`, cause: safeError(message), remedy: again }]
-  const known = isActive ? repeatIfOpen(context, troubleId('run-failed', service.id)) : []
-  return known.length > 0 && hasSucceededBefore(service, context.view.tasksOfService(service.id)) ? [] : known
+  const stillOpen = isActive ? repeatIfOpen(context, troubleId('run-failed', service.id)) : []
+  return stillOpen.length > 0 && hasSucceededBefore(service, context.view.tasksOfService(service.id)) ? [] : stillOpen
 }
 
 /** Reports a run that has lasted a day, or an hour if it caused the next run to be skipped. */
@@ -174,9 +174,9 @@ function stuckRun({ view, nowMs }: DetectionContext, { service, running }: Servi
 
 function pendingTaskFindings(context: DetectionContext, summary: ServiceTaskSummary): readonly Finding[] {
   const { service, waiting, running } = summary
-  const due = waiting.findLastIndex(task => dueMs(task) <= context.nowMs) + 1
+  const dueCount = waiting.findLastIndex(task => dueMs(task) <= context.nowMs) + 1
   const [first] = waiting
-  if (due === 0 || first === undefined) return []
+  if (dueCount === 0 || first === undefined) return []
   const subject = serviceSubject(service)
   const error = first.status?.err ?? ''
   // A pending task without an error is only waiting for the scheduler.
@@ -195,7 +195,7 @@ function pendingTaskFindings(context: DetectionContext, summary: ServiceTaskSumm
       effect: 'Services with tasks that cannot run elsewhere',
       ...(first.waitsFor !== undefined && { effect: 'Services that wait for it' }),
       taskId: first.id,
-      title: `${counted(due, 'task')} of ${subject.name} ${due === 1 ? 'is' : 'are'} pending`,
+      title: `${counted(dueCount, 'task')} of ${subject.name} ${dueCount === 1 ? 'is' : 'are'} pending`,
       figure: hasRuns(service) ? undefined : countReplicas(context, summary).figure,
       cause: `${safeError(error || 'it has not been placed yet')}${describeRequirements(first)}`,
       remedy: `"shoal task why ${subject.name}" says what each node lacks. Provide it, or ask for less.`,

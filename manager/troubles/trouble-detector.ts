@@ -26,8 +26,8 @@ import { volumeFindings } from './volume-findings.ts'
 export class TroubleDetector {
   readonly #crashes = new CrashHistory()
   readonly #summaries = new Map<string, ServiceTaskSummary>()
-  readonly #routes = new ServiceRoutes()
-  readonly #certificates = new CertificateFinder(this.#routes)
+  readonly #routeCache = new ServiceRoutes()
+  readonly #certificates = new CertificateFinder(this.#routeCache)
   readonly #features: readonly TroubleHooks[]
 
   constructor(features: readonly TroubleHooks[]) {
@@ -62,10 +62,10 @@ export class TroubleDetector {
     cache: NodeReportCache,
     inventories: VolumeInventories,
   ): readonly Finding[] {
-    const failing = [...context.open.values()].flatMap(({ kind, subject }) =>
+    const servicesWithHttpErrors = [...context.open.values()].flatMap(({ kind, subject }) =>
       kind === 'http-errors' && subject ? subject.name : [],
     )
-    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), failing)
+    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), servicesWithHttpErrors)
     this.#crashes.prune(context.nowMs)
     const summaries = this.#summariesOf(context.view)
     const found: readonly Finding[] = [
@@ -74,14 +74,17 @@ export class TroubleDetector {
       ...updateFindings(context, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
       ...summaries.flatMap(summary => taskFindings(context, summary, this.#crashes.of(summary.service.id))),
       ...summaries.flatMap(summary => replicaFindings(context, summary, this.#lastFailure(summary.service.id, 0))),
-      ...routeFindings(context, summaries, this.#routes),
+      ...routeFindings(context, summaries, this.#routeCache),
       ...siteFindings(context, reports),
-      ...responseFindings(context, responses, this.#routes),
+      ...responseFindings(context, responses, this.#routeCache),
       ...this.#certificates.find(context),
       ...volumeFindings(context),
       ...this.#features.flatMap(feature => feature.findTroubles?.(context) ?? []),
     ]
-    return this.#features.reduce((all, feature) => feature.adjustTroubles?.(context, all, this.#routes) ?? all, found)
+    return this.#features.reduce(
+      (all, feature) => feature.adjustTroubles?.(context, all, this.#routeCache) ?? all,
+      found,
+    )
   }
 
   count(view: StoreView, managers: readonly ManagerReachability[], leaderId: string): ClusterCounts {

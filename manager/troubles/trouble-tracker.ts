@@ -126,7 +126,7 @@ function withEffects({ trouble, finding }: Entry, effects: readonly Entry[]): Tr
   const sentences = [...groupBy(effects, effect => effect.finding?.effect)].flatMap(([label, entries]) =>
     label === undefined ? [] : `${label}: ${someNames(entries.map(nameOf))}.`,
   )
-  const figure = [finding.figure, figureOf(trouble, effects)].filter(text => text).join(', ')
+  const figure = [finding.figure, affectedServicesText(trouble, effects)].filter(text => text).join(', ')
   const isCritical = [trouble, ...effects.map(each => each.trouble)].some(({ severity }) => severity === 'critical')
   return {
     ...newTrouble({ ...finding, figure, isCritical, cause: [finding.cause, ...sentences].join(' ') }, trouble.sinceMs),
@@ -143,7 +143,7 @@ function nameOf({ trouble: { subject, figure } }: Entry): string {
 }
 
 /** Text for a root cause's title that says which other services are down or degraded because of it. */
-function figureOf(cause: Trouble, effects: readonly Entry[]): string {
+function affectedServicesText(cause: Trouble, effects: readonly Entry[]): string {
   const affectedServices = effects.flatMap(({ trouble, finding }) =>
     finding?.isSymptom === true && trouble.subject?.id !== cause.subject?.id ? trouble : [],
   )

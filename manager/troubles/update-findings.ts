@@ -7,7 +7,7 @@ import { groupBy } from '../../src/base/group-by.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { endedMs, hasFailed } from './crash-history.ts'
 import {
-  EVENT_MS,
+  EVENT_RETENTION_MS,
   MINUTE_MS,
   SECOND_MS,
   serviceSubject,
@@ -34,7 +34,7 @@ export function updateFindings(
   lastFailure: LastFailure,
 ): readonly Finding[] {
   const { view, nowMs } = context
-  const stacks = view.list('stack').flatMap(stack => stackRollback(context, stack, summaries, lastFailure))
+  const stackRollbacks = view.list('stack').flatMap(stack => stackRollback(context, stack, summaries, lastFailure))
   const rolledBack = new Map(
     summaries.flatMap(summary =>
       isRolledBack(summary.service, nowMs) && !isRedeployed(view, summary.service)
@@ -45,10 +45,12 @@ export function updateFindings(
   const rollbacks = [...groupBy(rolledBack.keys(), ({ spec, id }) => stackOf(spec?.annotations) ?? id)].flatMap(
     ([name, all]) => {
       const sorted = all.toSorted((a, b) => startedMs(a) - startedMs(b))
-      const ofStack = stacks.filter(({ subject }) => subject.name === name).map(({ kind, key }) => troubleId(kind, key))
+      const stackRollbackIds = stackRollbacks
+        .filter(({ subject }) => subject.name === name)
+        .map(({ kind, key }) => troubleId(kind, key))
       return sorted.flatMap(service => {
         const first = sorted.find(other => startedMs(service) - startedMs(other) <= DEPLOYMENT_WINDOW_MS) ?? service
-        const causedBy = [...ofStack, rollbackId(first)]
+        const causedBy = [...stackRollbackIds, rollbackId(first)]
         const summary = rolledBack.get(service)
         const figure = summary && countReplicas(context, summary).figure
         return rollbackFindings(context, service, lastFailure).map(each => ({
@@ -60,7 +62,11 @@ export function updateFindings(
       })
     },
   )
-  return [...summaries.flatMap(summary => pausedUpdateFindings(context, summary, lastFailure)), ...stacks, ...rollbacks]
+  return [
+    ...summaries.flatMap(summary => pausedUpdateFindings(context, summary, lastFailure)),
+    ...stackRollbacks,
+    ...rollbacks,
+  ]
 }
 
 /** Ids of the update troubles that would explain this task's failure. */
@@ -83,7 +89,7 @@ function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: nu
   if (status === undefined || previousSpec !== undefined) return false
   return (
     status.state === 'rollback-started' ||
-    (status.state === 'rollback-completed' && nowMs < status.completedAtMs + EVENT_MS)
+    (status.state === 'rollback-completed' && nowMs < status.completedAtMs + EVENT_RETENTION_MS)
   )
 }
 
@@ -102,13 +108,13 @@ function whyFailed(
   const { name } = serviceSubject(service)
   const message = service.updateStatus?.message ?? ''
   const [errors, stall] = [httpErrorsIn(message), stallIn(message)]
-  const blamed = view.get('task', errors?.taskId ?? stall?.taskId ?? '')
-  const details = blamed === undefined ? '' : ` ${taskDetails(blamed)}`
+  const blamedTask = view.get('task', errors?.taskId ?? stall?.taskId ?? '')
+  const details = blamedTask === undefined ? '' : ` ${taskDetails(blamedTask)}`
   if (stall !== undefined)
     return {
       cause: `It made ${stall.reason}.${details}`,
       remedy: `See why in "shoal service ps --no-trunc ${name}" and "shoal service logs ${name}".`,
-      ...(blamed && { taskId: blamed.id }),
+      ...(blamedTask && { taskId: blamedTask.id }),
     }
   if (errors !== undefined)
     return {
@@ -197,7 +203,11 @@ function stackRollback(
   lastFailure: LastFailure,
 ): readonly Finding[] {
   const [failed, revision] = [revisions.at(-2), revisions.at(-1)]
-  if (!revision || revisionCause(revision) !== 'automatic-rollback' || context.nowMs > revision.createdAtMs + EVENT_MS)
+  if (
+    !revision ||
+    revisionCause(revision) !== 'automatic-rollback' ||
+    context.nowMs > revision.createdAtMs + EVENT_RETENTION_MS
+  )
     return []
   if (revision.repeatedAtMs !== undefined) return []
   const key = `${name}@${revision.number}`

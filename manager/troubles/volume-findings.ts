@@ -16,7 +16,7 @@ const LEGACY_INTERRUPTION = /^(?:cancelled on request|its node .* is down|it is 
 /** Failed and overdue copies and backups of the volumes that a service uses. */
 export function volumeFindings(context: DetectionContext): readonly Finding[] {
   const { view } = context
-  const volumes = view.list('volume').filter(volume => isUsed(view, volume))
+  const volumes = view.list('volume').filter(volume => hasDataInUse(view, volume))
   return [
     ...groupByCause(volumes.flatMap(volume => copyFindings(context, volume))),
     ...groupByCause(volumes.flatMap(volume => backupFindings(context, volume))),
@@ -34,7 +34,7 @@ export function groupByCause(findings: readonly Finding[]): readonly Finding[] {
   })
 }
 
-export function isUsed(view: StoreView, { hasData, users }: Volume): boolean {
+export function hasDataInUse(view: StoreView, { hasData, users }: Volume): boolean {
   return hasData && users.some(({ service }) => view.findByName('service', service))
 }
 

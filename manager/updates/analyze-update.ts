@@ -59,12 +59,16 @@ export function analyzeUpdate(input: AnalysisInput): {
     const [known, isRefusing] = [input.suspicions.get(task.id), refused * 2 > errors]
     const suspicion = known?.isRefusing === isRefusing ? known : { sinceMs: nowMs, isRefusing }
     suspicions.set(task.id, suspicion)
-    const startMs = isRefusing ? listenTimeoutMs : input.isIndirect ? Math.min(listenTimeoutMs, INDIRECT_WARM_UP_MS) : 0
-    const endMs = suspicion.sinceMs + Math.max(warmUpMs, startMs)
+    const startupGraceMs = isRefusing
+      ? listenTimeoutMs
+      : input.isIndirect
+        ? Math.min(listenTimeoutMs, INDIRECT_WARM_UP_MS)
+        : 0
+    const warmUpEndMs = suspicion.sinceMs + Math.max(warmUpMs, startupGraceMs)
     // Keep the counts of the first verdict. Otherwise every report would cause a Raft write.
     const earlier = stored?.failing.find(({ taskId }) => taskId === task.id)
     if (earlier !== undefined) failing.push(earlier)
-    else if (total >= RESPONSES_MIN && hasRecentErrorsAbove(seconds, (nowMs - endMs) / 1000, rateMax))
+    else if (total >= RESPONSES_MIN && hasRecentErrorsAbove(seconds, (nowMs - warmUpEndMs) / 1000, rateMax))
       failing.push({ taskId: task.id, total, errors })
   }
   return {

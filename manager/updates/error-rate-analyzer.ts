@@ -27,7 +27,7 @@ export class ErrorRateAnalyzer implements LeaderService {
   readonly #deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>
   readonly #group: TaskGroup
   readonly #cache = new ResponseCache()
-  readonly #routes = new ServiceRoutes()
+  readonly #routeCache = new ServiceRoutes()
   readonly #reported = new WorkQueue<'report'>()
   /** The tasks that are suspected of failing, by service id and then by task id. */
   #suspicions = new Map<string, ReadonlyMap<string, Suspicion>>()
@@ -74,14 +74,14 @@ export class ErrorRateAnalyzer implements LeaderService {
     const reported = this.#cache.read(clock.monotonicMs())
     const analyzed = services.map(service => {
       const suspicions = this.#suspicions.get(service.id) ?? new Map<string, Suspicion>()
-      const proxies = respondersOf(view, service, this.#routes).filter(({ id }) => id !== service.id)
+      const proxies = respondersOf(view, service, this.#routeCache).filter(({ id }) => id !== service.id)
       const isIndirect = proxies.length > 0
       const responses = isIndirect ? attributeProxyResponses(view, service, proxies, reported, clock.nowMs()) : reported
       return {
         service,
         ...analyzeUpdate({
           service,
-          ...versionsOf(view, service, responses),
+          ...splitNewAndOldTasks(view, service, responses),
           responses,
           suspicions,
           isIndirect,
@@ -101,7 +101,7 @@ export class ErrorRateAnalyzer implements LeaderService {
   }
 
   #monitoredServices(view: StoreView): readonly Service[] {
-    return view.list('service').filter(each => respondersOf(view, each, this.#routes).length > 0)
+    return view.list('service').filter(each => respondersOf(view, each, this.#routeCache).length > 0)
   }
 
   /** Counts all slots of running updates as suspected (`doubted`), because a new leader has no response counts yet. */
@@ -157,7 +157,7 @@ function attributeProxyResponses(
  * Splits the tasks that have responses or have failed into new and old. A version that was just rolled back does not
  * count as old.
  */
-function versionsOf(
+function splitNewAndOldTasks(
   view: StoreView,
   service: Service,
   responses: AnalysisInput['responses'],

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { closestTo, matching } from './find-by-reference.ts'
+import { bestMatch, matching } from './find-by-reference.ts'
 
 const all = [
   { id: 'abc1', name: 'web' },
   { id: 'abd2', name: 'ab' },
   { id: 'f00d', name: 'abc1' },
 ]
-const find = (ref: string) => closestTo('network', ref, matching(ref, all))
+const find = (ref: string) => bestMatch('network', ref, matching(ref, all))
 
 test('a reference matches a full id first, then a full name, then an id prefix', () => {
   assert.equal(find('abc1')?.name, 'web')
@@ -23,7 +23,7 @@ test('an id prefix that matches several objects is ambiguous, also across source
   const [here, there] = [all[0], all[1]] as const
   assert.throws(
     () =>
-      closestTo(
+      bestMatch(
         'network',
         'a',
         [here, there].flatMap(each => each ?? []),
@@ -32,7 +32,7 @@ test('an id prefix that matches several objects is ambiguous, also across source
   )
   // Both sources have the same object.
   assert.equal(
-    closestTo(
+    bestMatch(
       'network',
       'ab',
       [here, here].flatMap(each => each ?? []),

@@ -14,7 +14,7 @@ export function matching<T extends Identified>(ref: string, all: readonly T[]): 
  * Picks one of the objects that a reference matches: a full id wins over a name, and a name over an id prefix.
  * @throws `ambiguous-reference` (invalid-argument)
  */
-export function closestTo<T extends Identified>(what: string, ref: string, found: readonly T[]): T | undefined {
+export function bestMatch<T extends Identified>(what: string, ref: string, found: readonly T[]): T | undefined {
   const exact = found.find(({ id }) => id === ref) ?? found.find(({ name }) => name === ref)
   if (exact !== undefined) return exact
   const ids = new Set(found.map(({ id }) => id))

@@ -213,11 +213,11 @@ export interface DeviceRateModel {
 }
 
 /** `x-shoal-http` of a service. Each key is the name of a `shoal.http.*` label without that prefix. */
-export interface HttpModel extends HttpSetModel {
-  readonly routes?: Readonly<Record<string, HttpSetModel>>
+export interface HttpModel extends HttpRouteModel {
+  readonly routes?: Readonly<Record<string, HttpRouteModel>>
 }
 
-export interface HttpSetModel {
+export interface HttpRouteModel {
   readonly host?: Texts
   readonly port?: string
   readonly path?: Texts

@@ -52,7 +52,7 @@ export async function createEngine(
   { kernel, networkKernel, clock, random, attachments, onHealthCheck, apiSocket }: EngineDeps,
 ): Promise<LocalEngine> {
   const config = live.current
-  const defaultsOf = await createDefaults(config)
+  const defaultsOf = await createContainerDefaultsReader(config)
   const engine = await createLocalEngine({
     builder: parts => new LocalBuilder(parts, config.builder.garbage, smallHeapCollector()),
     stepResources: () => live.current.builder.resources,
@@ -107,7 +107,9 @@ function keptLogSupport(live: LiveConfig): KeptLogSupport {
 }
 
 /** Returns a cached reader of container defaults. Also sets this process's OOM score, on which tasks' scores depend. */
-async function createDefaults(config: DaemonConfig): Promise<(currentConfig: DaemonConfig) => ContainerDefaults> {
+async function createContainerDefaultsReader(
+  config: DaemonConfig,
+): Promise<(currentConfig: DaemonConfig) => ContainerDefaults> {
   const oomScoreOffset = protectFromOomKiller(config.oomScoreAdjust)
   const { blocks, bsize } = await statfs(config.dataRoot)
   const read = (currentConfig: DaemonConfig): ContainerDefaults => ({

@@ -66,9 +66,9 @@ export class MemoryReserve {
     const found = Number(cgroups.read(cgroup, 'memory', file))
     const current = found < host.memoryBytes ? found : Infinity
     if (wanted === current) return undefined
-    const fitting = wanted * FITTING_SHARE
-    if (wanted < current && unreclaimableBytes(this.#kernel, cgroup) > fitting)
-      return `it waits until containers use less than ${binarySize(fitting, 4)}. Move some, or lower the setting.`
+    const usageBytesMax = wanted * FITTING_SHARE
+    if (wanted < current && unreclaimableBytes(this.#kernel, cgroup) > usageBytesMax)
+      return `it waits until containers use less than ${binarySize(usageBytesMax, 4)}. Move some, or lower the setting.`
     cgroups.create(cgroup, ['memory'])
     const unlimited = cgroups.version === 1 ? '-1' : 'max'
     await cgroups.writeSlowly(cgroup, 'memory', file, reserved === 0 ? unlimited : String(wanted))

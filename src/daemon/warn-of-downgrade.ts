@@ -21,7 +21,7 @@ function mayStore({ method, rule }: RuledRoute): boolean {
 
 function withWarning(route: RuledRoute, control: Pick<ControlBackend, 'list'>): RuledRoute {
   // Ignore errors here: the route itself reports a missing manager.
-  const read = async (signal: AbortSignal): Promise<number | undefined> =>
+  const readManagerCapability = async (signal: AbortSignal): Promise<number | undefined> =>
     control.list('cluster', {}, signal).then(
       ([cluster]) => cluster?.managerCapability ?? 0,
       () => undefined,
@@ -29,10 +29,10 @@ function withWarning(route: RuledRoute, control: Pick<ControlBackend, 'list'>): 
   return {
     ...route,
     handler: async request => {
-      const before = await read(request.signal)
+      const before = await readManagerCapability(request.signal)
       const reply = await route.handler(request)
       if (before === undefined || (reply.kind !== 'json' && reply.kind !== 'empty')) return reply
-      const after = (await read(request.signal)) ?? before
+      const after = (await readManagerCapability(request.signal)) ?? before
       if (after <= before) return reply
       return { ...reply, headers: { ...reply.headers, [WARNING_HEADER]: downgradeWarning(after) } }
     },

@@ -73,13 +73,13 @@ export async function addMachines(
   const cluster =
     options.isAlone === true ? undefined : await findCluster(inspected, options.clusterName, { ...deps, known, logins })
   throwIfProblems(inspected.flatMap(each => nameConflicts(each, cluster, known)))
-  const joiners = cluster === undefined ? [] : withAddresses(inspected, cluster, options, known)
+  const joiners = cluster === undefined ? [] : toJoiners(inspected, cluster, options, known)
   const withoutShoal = inspected.filter(({ facts }) => facts.shoalVersion === '')
   for (const { facts } of withoutShoal) await packages.check(facts.architecture, facts.family)
   reportOtherVersions(inspected, cluster, deps)
   if (options.isCheck === true) return undefined
 
-  for (const { host, facts } of withoutShoal) await packages.provide({ host, facts, cluster: cluster?.name })
+  for (const { host, facts } of withoutShoal) await packages.buildIfMissing({ host, facts, cluster: cluster?.name })
   await onAll(inspected, async each => install(each, packages, options, deps))
   if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...deps, known, logins })
   else
@@ -172,7 +172,7 @@ function nameConflicts(
     : []
 }
 
-function withAddresses(
+function toJoiners(
   inspected: readonly InspectedMachine[],
   { existing }: TargetCluster,
   { privateSubnet }: AddOptions,

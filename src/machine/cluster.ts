@@ -81,7 +81,7 @@ export function checkClusterName(name: string, id: string | undefined, known: Kn
 }
 
 /** Logs in to the first of the machines that is a working manager. @throws ShoalError `machine-problems` */
-export async function openManager(
+export async function connectToManager(
   cluster: string,
   machines: readonly KnownMachine[],
   deps: MachineDeps,

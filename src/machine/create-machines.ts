@@ -19,7 +19,7 @@ export async function createMachines(
 ): Promise<readonly NewMachine[]> {
   const { signal, report } = deps
   const known = new KnownMachines(deps.environment)
-  const knownHosts = new Mutex()
+  const knownHostsLock = new Mutex()
   return onAll(quoted, async ([order, { price, system }]) => {
     const { name } = order
     const before = known.find(name)
@@ -33,7 +33,7 @@ export async function createMachines(
     const origin = { Driver, Options, ...(price !== undefined && { Price: price }) }
     // Record the machine immediately, so that `rm` can delete the billed machine even if a later step fails.
     await known.save({ ...before, Name: name, SSH: describeTarget(target), ...origin })
-    if ((isNew || before === undefined) && (await knownHosts.run(async () => forgetHostKey(target, deps))))
+    if ((isNew || before === undefined) && (await knownHostsLock.run(async () => forgetHostKey(target, deps))))
       report(name, 'create', `removed the host key of an earlier machine at ${target.host} from known_hosts`)
     report(name, 'create', target.host)
     return { origin, privateAddress: machine.privateAddress, host: await awaitBoot(target, logins, deps) }

@@ -39,7 +39,7 @@ export interface Orders {
  * Runs every check that is possible before a machine is billed, and reports the quotes. Creates nothing.
  * @throws ShoalError `machine-problems`, and the driver's errors
  */
-export async function orderMachines(
+export async function prepareOrders(
   names: readonly string[],
   request: OrderOptions,
   deps: MachineDeps,

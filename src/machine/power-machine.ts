@@ -1,4 +1,4 @@
-import { labelNode, NODE_LIMIT_MS, openManager, repointCluster } from './cluster.ts'
+import { labelNode, NODE_LIMIT_MS, connectToManager, repointCluster } from './cluster.ts'
 import { awaitBoot, targetOf } from './create-machines.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
@@ -45,7 +45,7 @@ async function recordNewAddress(machine: KnownMachine, deps: MachineDeps): Promi
   deps.report(Name, 'start', `its address is now ${SSH}`)
   if (Cluster === undefined || NodeID === undefined) return
   await repointCluster(Cluster, known)
-  await using manager = await openManager(Cluster, known.membersOf(Cluster), deps)
+  await using manager = await connectToManager(Cluster, known.membersOf(Cluster), deps)
   await labelNode(manager.api(), NodeID, machine, deps)
 }
 

@@ -3,7 +3,7 @@ import type { Node } from '../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { withUnfinishedNote } from '../base/unfinished.ts'
 import type { ApiClient } from '../client/api-client.ts'
-import { changeNode, isNodeReady, NODE_LIMIT_MS, openManager, readMembership, repointCluster } from './cluster.ts'
+import { changeNode, isNodeReady, NODE_LIMIT_MS, connectToManager, readMembership, repointCluster } from './cluster.ts'
 import { checkDrain, DrainedNodes, refuseStrandedData, whyVolumeStays } from './drain-nodes.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
@@ -61,7 +61,9 @@ export async function removeMachines(
     await using host =
       cluster === undefined
         ? undefined
-        : await attempt(cluster, deps, async () => openManager(cluster, [...staying, ...leaving], deps))
+        : await skipFailureIfForced(cluster, deps, async () =>
+            connectToManager(cluster, [...staying, ...leaving], deps),
+          )
     const manager = host?.api()
     const nodes = (await manager?.get('/nodes')) ?? []
     const problem = majorityProblem(nodes, ids)
@@ -76,16 +78,16 @@ export async function removeMachines(
       throw machineProblem(
         `${lost.join('\n')}\nMove each with \`shoal volume move\`, remove it with \`docker volume rm\`, or add --force`,
       )
-    const members = removesWholeCluster ? [] : nodes.filter(({ ID }) => ids.includes(ID))
+    const nodesToDrain = removesWholeCluster ? [] : nodes.filter(({ ID }) => ids.includes(ID))
     if (!isForced) await onAll(leaving, async machine => checkAccess(machine, deps))
-    if (manager !== undefined) await checkDrain(manager, members, volumes, deps)
+    if (manager !== undefined) await checkDrain(manager, nodesToDrain, volumes, deps)
     if (await confirm([...leaving.map(describeRemoval), ...lost, ...end]))
-      await removeAll(leaving, members, manager, deps)
+      await removeAll(leaving, nodesToDrain, manager, deps)
   }
 }
 
 /** With --force, a step that fails is skipped. */
-async function attempt<T>(name: string, deps: RemoveDeps, step: () => Promise<T>): Promise<T | undefined> {
+async function skipFailureIfForced<T>(name: string, deps: RemoveDeps, step: () => Promise<T>): Promise<T | undefined> {
   try {
     return await step()
   } catch (error) {
@@ -100,7 +102,7 @@ async function attempt<T>(name: string, deps: RemoveDeps, step: () => Promise<T>
 async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMachine, deps: RemoveDeps) {
   if (Driver !== SSH_DRIVER) await (await openDriver(Driver, deps)).find(Name, Options, deps.signal)
   else if (Cluster !== undefined)
-    await attempt(Name, deps, async () => {
+    await skipFailureIfForced(Name, deps, async () => {
       await using host = await SshHost.open(parseSshTarget(SSH), deps)
       await readMembership(host)
     })
@@ -109,24 +111,24 @@ async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMa
 /** @param nodesToDrain empty if the whole cluster is removed */
 async function removeAll(
   leaving: readonly KnownMachine[],
-  members: readonly Node[],
+  nodesToDrain: readonly Node[],
   manager: ApiClient | undefined,
   deps: RemoveDeps,
 ): Promise<void> {
   const drained = new DrainedNodes(manager, deps)
   const removeEach = async (): Promise<void> => {
     // Drain all nodes first, so that no task moves to a node that is removed next.
-    for (const node of members) await drained.add(node)
+    for (const node of nodesToDrain) await drained.add(node)
     for (const machine of leaving) {
       const { Name, NodeID } = machine
-      const node = members.find(({ ID }) => ID === NodeID)
+      const node = nodesToDrain.find(({ ID }) => ID === NodeID)
       if (manager !== undefined && node !== undefined) {
         await awaitVolumes(machine, node, manager, deps)
         await retire(machine, node, manager, deps)
         drained.skipRestore(node)
       }
       await withUnfinishedNote(
-        () => `${Name} is partly removed. To finish: shoal machine rm ${namesFrom(leaving, machine)}`,
+        () => `${Name} is partly removed. To finish: shoal machine rm ${namesStartingAt(leaving, machine)}`,
         async () => removeOne(machine, node, manager, deps),
       )
     }
@@ -134,7 +136,7 @@ async function removeAll(
   await withUnfinishedNote(async () => drained.restore(), removeEach)
 }
 
-function namesFrom(machines: readonly KnownMachine[], first: KnownMachine): string {
+function namesStartingAt(machines: readonly KnownMachine[], first: KnownMachine): string {
   return machines
     .slice(machines.indexOf(first))
     .map(({ Name }) => Name)
@@ -149,7 +151,10 @@ async function removeOne(
 ): Promise<void> {
   const { Name, Driver, Cluster } = machine
   if (Driver !== SSH_DRIVER) await deleteAtProvider(machine, deps)
-  else if (Cluster !== undefined && (await attempt(Name, deps, async () => leave(machine, deps))) === undefined)
+  else if (
+    Cluster !== undefined &&
+    (await skipFailureIfForced(Name, deps, async () => leave(machine, deps))) === undefined
+  )
     deps.report(Name, 'remove', 'its containers may still run. To stop them, run there: shoal swarm leave --force')
   if (node !== undefined) await manager?.delete(`/nodes/${node.ID ?? ''}`, { force: true })
   await deps.known.forget(Name)

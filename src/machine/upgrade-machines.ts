@@ -1,7 +1,7 @@
 import type { Node } from '../api/engine/swarm-json.ts'
 import { withUnfinishedNote } from '../base/unfinished.ts'
 import { VERSION } from '../base/version.ts'
-import { isNodeReady, nameOfNode, NODE_LIMIT_MS, openManager } from './cluster.ts'
+import { isNodeReady, nameOfNode, NODE_LIMIT_MS, connectToManager } from './cluster.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
 import { machineProblem, onAll, throwIfProblems, waitFor, type MachineDeps } from './machine-deps.ts'
 import { SshHost } from './ssh/ssh-host.ts'
@@ -35,7 +35,8 @@ export async function upgradeMachines(
   const known = new KnownMachines(deps.environment)
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
     using packages = new Packages(packageFiles, deps)
-    await using manager = cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), deps)
+    await using manager =
+      cluster === undefined ? undefined : await connectToManager(cluster, known.membersOf(cluster), deps)
     const nodes = (await manager?.api().get('/nodes')) ?? []
     const members = machines.filter(({ Cluster }) => Cluster === cluster)
     throwIfProblems(
@@ -68,7 +69,7 @@ async function preparePackages(order: readonly KnownMachine[], packages: Package
   const lastOfEachKind = new Map(checked.map(each => [`${each.facts.family} ${each.facts.architecture}`, each]))
   for (const { machine, facts } of lastOfEachKind.values()) {
     await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
-    await packages.provide({ host, facts, cluster: machine.Cluster })
+    await packages.buildIfMissing({ host, facts, cluster: machine.Cluster })
   }
 }
 

@@ -25,11 +25,11 @@ export function hostLinks(
   const external = all.filter(({ name }) => !OWN_INTERFACES.test(name))
   const dataPathLink = all.find(({ address }) => address === dataAddress)
   const mtus = [dataPathLink && mtuOf(dataPathLink.name), pathMtu].filter(mtu => mtu !== undefined)
-  const nearestFirst = [...external.filter(({ name }) => name === dataPathLink?.name), ...external].map(
+  const dataPathLinkFirst = [...external.filter(({ name }) => name === dataPathLink?.name), ...external].map(
     ({ address }) => address,
   )
   return {
-    addresses: [...new Set(nearestFirst)].filter(address => address !== dataAddress).slice(0, ADDRESSES_MAX),
+    addresses: [...new Set(dataPathLinkFirst)].filter(address => address !== dataAddress).slice(0, ADDRESSES_MAX),
     mtu: mtus.length === 0 ? 0 : Math.min(...mtus),
   }
 }

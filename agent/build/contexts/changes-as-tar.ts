@@ -66,7 +66,7 @@ function* prefetch(fetches: Iterator<Fetch, undefined>, listing: Listing): Gener
         if (queue.length > 0 && aheadBytes + size > AHEAD_BYTES) break
         aheadBytes += size
         sizes.push(size)
-        queue.push(listing.ask(fetch, size > AHEAD_BYTES ? size : size + GROWTH_BYTES + 1))
+        queue.push(listing.requestContents(fetch, size > AHEAD_BYTES ? size : size + GROWTH_BYTES + 1))
       }
     const next = queue.shift()
     if (next === undefined) return

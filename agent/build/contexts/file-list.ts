@@ -4,7 +4,7 @@ import { RecordFile } from './record-file.ts'
 const DIGEST_BYTES = 32
 /** Each record starts with the SHA-256, and a flag that is set if the contents did not have the listed size. */
 const HEAD_BYTES = DIGEST_BYTES + 1
-const NO_HEAD = Buffer.alloc(HEAD_BYTES)
+const BLANK_HEAD = Buffer.alloc(HEAD_BYTES)
 /** Spacing of the sparse in-memory index that find() searches. */
 const MARK_BYTES = 8 * 1024
 
@@ -28,18 +28,18 @@ export class FileList implements Disposable {
     this.#file[Symbol.dispose]()
   }
 
-  keepAs(path: string): void {
-    this.#file.keepAs(path)
+  saveAs(path: string): void {
+    this.#file.saveAs(path)
   }
 
   /** @returns the record's offset, for setContents() */
   add({ message }: ListedFile): number {
     const at = this.#file.end
-    this.#file.append(NO_HEAD, message)
+    this.#file.append(BLANK_HEAD, message)
     return at
   }
 
-  keep({ record }: KnownFile): void {
+  addUnchanged({ record }: KnownFile): void {
     this.#file.append(record)
   }
 

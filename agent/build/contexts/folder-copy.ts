@@ -6,7 +6,7 @@ import { CONTEXT_MODE, unpackContext, type ContextParts } from '../build-context
 import { changesAsTar } from './changes-as-tar.ts'
 import { FileList } from './file-list.ts'
 import { ListChanges } from './list-changes.ts'
-import { mayHideLinks, shardsOf } from './list-shards.ts'
+import { mayHaveCrossShardHardLinks, shardsOf } from './list-shards.ts'
 import { Listing } from './listing.ts'
 import type { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
@@ -47,7 +47,7 @@ export class FolderCopy {
     await mkdir(this.root)
     await chmod(this.root, CONTEXT_MODE)
     using list = new RecordFile(this.#listPath)
-    list.keepAs(this.#listPath)
+    list.saveAs(this.#listPath)
   }
 
   openList(): FileList {
@@ -78,7 +78,7 @@ export class FolderCopy {
       if (isSharded && hasCode(error, 'build-files-failed')) return undefined
       throw error
     }
-    if (isSharded && (await mayHideLinks(changes, this.#pace))) return undefined
+    if (isSharded && (await mayHaveCrossShardHardLinks(changes, this.#pace))) return undefined
     const shards =
       isSharded && !changes.hasAddedOrRemovedPaths
         ? state.shards
@@ -87,7 +87,7 @@ export class FolderCopy {
     await this.#beforeChange()
     for (const path of changes.removals()) await this.#remove(join(this.root, path))
     await unpackContext(changesAsTar(changes, listing, this.#pace), this.root, this.#parts)
-    changes.after.keepAs(this.#listPath)
+    changes.after.saveAs(this.#listPath)
     return { bytes: changes.bytes, shards, listing: changes.after.hasFilesToRefetch ? '' : digest, checksums: [] }
   }
 

@@ -13,7 +13,7 @@ import { changesAsTar } from './changes-as-tar.ts'
 import { FileIndex } from './file-index.ts'
 import { FileList } from './file-list.ts'
 import { ListChanges } from './list-changes.ts'
-import { mayHideLinks, shardsOf } from './list-shards.ts'
+import { mayHaveCrossShardHardLinks, shardsOf } from './list-shards.ts'
 import { comparePaths, modifiedNanosOf, statOf } from './listed-file.ts'
 import { Listing } from './listing.ts'
 import { Pace } from './pace.ts'
@@ -174,12 +174,15 @@ test('a large folder is listed in shards, of directories that are wholly selecte
   assert.equal((await update(PROJECT, shards)).changes.isEmpty, true)
   const added = await update({ ...PROJECT, 'modules/p20/x': { text: 'x', modifiedNanos: 1e9 } }, shards)
   assert.deepEqual(
-    [added.written, await mayHideLinks(added.changes, PACE)],
+    [added.written, await mayHaveCrossShardHardLinks(added.changes, PACE)],
     [['modules/p20/', 'modules/p20/x=x'], false],
   )
   assert.equal(indexOf(added, 'modules/p20').length, 102)
   assert.equal(
-    await mayHideLinks((await update({ ...PROJECT, twin: { modifiedNanos: 777 } }, shards)).changes, PACE),
+    await mayHaveCrossShardHardLinks(
+      (await update({ ...PROJECT, twin: { modifiedNanos: 777 } }, shards)).changes,
+      PACE,
+    ),
     true,
   )
 })

@@ -142,7 +142,7 @@ export class ListChanges implements Disposable {
     // A hard link would stay with the old contents of a file that is written again.
     const isStale = isHardLink(stat) && this.#hasNewContents
     const isKept = known !== undefined && isSameFile(known, file) && !needsRefetch(known) && !isStale
-    if (known !== undefined && isKept) this.after.keep(known)
+    if (known !== undefined && isKept) this.after.addUnchanged(known)
     else {
       if (known === undefined) this.hasAddedOrRemovedPaths = true
       else if (isInTheWay(known, file)) this.#remove(known)

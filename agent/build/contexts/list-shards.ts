@@ -90,7 +90,10 @@ async function largestDirectories(
 }
 
 /** Whether a changed file may be a hard link of one in another shard. The client reports links only within each. */
-export async function mayHideLinks(changes: Pick<ListChanges, 'after' | 'writes'>, pace: Pace): Promise<boolean> {
+export async function mayHaveCrossShardHardLinks(
+  changes: Pick<ListChanges, 'after' | 'writes'>,
+  pace: Pace,
+): Promise<boolean> {
   const changed = new Map<number, string>()
   // A collision of keys only costs a second listing.
   const keyOf = ({ stat }: ListedFile): number => (stat.modifiedNanos % 2 ** 52) + stat.size

@@ -73,7 +73,7 @@ export class Listing implements Disposable {
     return sha256Hex(this.#parts.map(({ hash, messages }) => hash.update(messages.tail).digest('hex')).join())
   }
 
-  ask({ part, id }: Pick<OfferedFile, 'part' | 'id'>, bytesMax: number): FileContents {
+  requestContents({ part, id }: Pick<OfferedFile, 'part' | 'id'>, bytesMax: number): FileContents {
     const transfer = this.#parts[part]?.transfer
     if (transfer === undefined) throw new RangeError(`a listing has no part ${part}`)
     return transfer.requestContents(id, bytesMax)

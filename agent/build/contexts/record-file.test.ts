@@ -23,7 +23,7 @@ test('records of any length are read back from memory and disk, and only a kept 
     }
     assert.deepEqual([...file.records()], records)
     assert.deepEqual([...file.records(places[500])], records.slice(500))
-    if (isKept) file.keepAs(join(directory, 'kept'))
+    if (isKept) file.saveAs(join(directory, 'kept'))
   }
   assert.deepEqual(readdirSync(directory), ['kept'])
   using kept = RecordFile.open(join(directory, 'kept'))

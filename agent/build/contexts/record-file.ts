@@ -92,7 +92,7 @@ export class RecordFile implements Disposable {
   }
 
   /** Saves all records to a file that survives dispose. */
-  keepAs(path: string): void {
+  saveAs(path: string): void {
     this.#flush()
     renameSync(this.#path, path)
     this.#path = path

@@ -12,6 +12,11 @@ export interface Copy extends CopyInstruction {
 }
 
 /** An error about a source, worded as the classic builder or as BuildKit would, depending on the dialect. */
-export function sourceFailed({ kind, dialect }: Copy, message: string, classic = message, cause?: unknown): ShoalError {
-  return copyFailed(dialect.checksCopySources ? `${kind.toUpperCase()} failed: ${classic}` : message, cause)
+export function sourceFailed(
+  { kind, dialect }: Copy,
+  message: string,
+  classicMessage = message,
+  cause?: unknown,
+): ShoalError {
+  return copyFailed(dialect.checksCopySources ? `${kind.toUpperCase()} failed: ${classicMessage}` : message, cause)
 }

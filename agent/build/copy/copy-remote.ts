@@ -1,7 +1,7 @@
 import { messageOf, hasCode } from '../../../src/base/errors.ts'
 import { parseGitAddress } from '../../dockerfile/git-address.ts'
 import type { BuildSession } from '../build-session.ts'
-import { NO_REPOSITORIES, notForDeployers } from '../deployer-refusal.ts'
+import { GIT_REPOSITORY_REMEDY, notForDeployers } from '../deployer-refusal.ts'
 import { sourceFailed, type Copy } from './copy-failed.ts'
 import type { CopySource } from './copy-source.ts'
 import { RefusedDownload } from './download.ts'
@@ -51,7 +51,7 @@ export async function remoteSource(
   const git = parseGitAddress(address)
   // git would follow redirects and submodules to any address, with the SSH keys of the host's root.
   if (git !== undefined && session.request.confinement !== undefined)
-    throw notForDeployers('ADD of a git repository', NO_REPOSITORIES)
+    throw notForDeployers('ADD of a git repository', GIT_REPOSITORY_REMEDY)
   const failed = (error: unknown): unknown => {
     if (session.signal.aborted || hasCode(error, 'copy-failed')) return error
     const status = error instanceof RefusedDownload ? `invalid response status ${error.statusCode}: ` : ''

@@ -28,9 +28,10 @@ export async function repositorySource(address: GitAddress, copy: Copy, session:
   ]
   // Key by the contents of the files only if they are already fetched and exclude .git, which differs between
   // checkouts.
-  const facts = eagerCheckout === undefined || keepsGitDir ? byCommit : await checksumOf(eagerCheckout.item, session)
+  const cacheKeyInputs =
+    eagerCheckout === undefined || keepsGitDir ? byCommit : await checksumOf(eagerCheckout.item, session)
   return {
-    checksum: sha256Hex(JSON.stringify(['git', facts])),
+    checksum: sha256Hex(JSON.stringify(['git', cacheKeyInputs])),
     count: 1,
     isDirectory: true,
     fitsTar: true,

@@ -69,7 +69,7 @@ export class CacheFolders {
     for (const id of await readdir(this.#root)) {
       const metadata = await readJson<CacheMetadata>(this.#metadataPath(id)).catch(() => undefined)
       if (metadata === undefined) await removeTree(join(this.#root, id))
-      else this.#keep(id, metadata, metadata.key === undefined ? await ownerOf(this.#dataPath(id)) : undefined)
+      else this.#register(id, metadata, metadata.key === undefined ? await ownerOf(this.#dataPath(id)) : undefined)
     }
   }
 
@@ -88,7 +88,7 @@ export class CacheFolders {
       )
     const nowMs = this.#clock.nowMs()
     const id = sha256Hex(JSON.stringify([key, nowMs, this.#added++])).slice(0, ID_LENGTH)
-    return this.#keep(id, { name, key, createdMs: nowMs, usedMs: nowMs, uses: 0 })
+    return this.#register(id, { name, key, createdMs: nowMs, usedMs: nowMs, uses: 0 })
   }
 
   /** Notes a use. @returns the directory to mount */
@@ -149,7 +149,7 @@ export class CacheFolders {
     await removeTree(join(this.#root, id))
   }
 
-  #keep(id: string, metadata: CacheMetadata, owner?: FileOwner): CacheFolder {
+  #register(id: string, metadata: CacheMetadata, owner?: FileOwner): CacheFolder {
     const folder = {
       id,
       facts: metadata,

@@ -96,7 +96,7 @@ export class StagePlanner {
         } else if (effect.history !== undefined) steps.push({ history: effect.history })
       })
     const noCache = request.noCache || isListed(currentStage, request.noCacheStages)
-    const isBaseRebuilt = 'steps' in base.files && isRebuilt(base.files)
+    const isBaseRebuilt = 'steps' in base.files && bypassesCache(base.files)
     const files = { base, title: from.original, label, noCache, isBaseRebuilt, steps }
     return { stage, platform: base.platform, args, files }
   }
@@ -166,7 +166,7 @@ export class StagePlanner {
   }
 }
 
-function isRebuilt({ noCache, isBaseRebuilt, steps }: StageSteps): boolean {
+function bypassesCache({ noCache, isBaseRebuilt, steps }: StageSteps): boolean {
   return isBaseRebuilt || (noCache && steps.some(step => 'operation' in step))
 }
 

@@ -110,8 +110,8 @@ export class StageRunner implements AsyncDisposable {
     await using prepared = await operation.prepare(stageSession, from => this.#sourceFiles(sources.get(from)))
     // Record the step as an input of the build. Leave out its cache key inputs (`facts`) if it reads only stages or
     // images: a stage's files may differ between runs, and it records its own inputs.
-    const readsStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
-    request.noteInput?.([stage.label, instruction.line, operation.history, readsStages ? [] : prepared.facts])
+    const readsOnlyStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
+    request.noteInput?.([stage.label, instruction.line, operation.history, readsOnlyStages ? [] : prepared.facts])
     const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below
     const key = keyInStack(request.confinement?.stack, keyOf(parentKey, ...prepared.facts))
     const noCache = stage.noCache || (stage.isBaseRebuilt && !prepared.isLinked)

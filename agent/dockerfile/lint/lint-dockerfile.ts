@@ -150,11 +150,11 @@ class Linter {
       if (context.allStages || reachable.has(index))
         results.set(
           index,
-          lintStage(stage, results.get(bases[index]) ?? this.#image(names[index] ?? '', stage.from), lint),
+          lintStage(stage, results.get(bases[index]) ?? this.#lintBaseImage(names[index] ?? '', stage.from), lint),
         )
   }
 
-  #image(name: string, { node, instruction }: FromNode): LintedStage {
+  #lintBaseImage(name: string, { node, instruction }: FromNode): LintedStage {
     if (name === 'scratch') return { config: {}, isBaseUnknown: false }
     const { baseImage, targetPlatform } = this.#context
     const image = baseImage?.(name)

@@ -2,7 +2,7 @@ import type { ImageConfig } from '../../../src/api/engine/engine-json.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import { STEPS } from '../budget.ts'
 import type { BuildArguments } from '../build-arguments.ts'
-import { mountValues, type ReadStage } from '../dockerfile-stages.ts'
+import { mountValues, type ParsedStage } from '../dockerfile-stages.ts'
 import { expandDocument, expandWord, expandWords, watched, type Variables } from '../expand-word.ts'
 import { splitPort } from '../exposed-ports.ts'
 import type { CopyInstruction, Instruction } from '../instruction.ts'
@@ -37,7 +37,7 @@ export interface StageLint {
 }
 
 /** Checks the instructions of a stage in order. They change its variables and configuration as in a build. */
-export function lintStage({ from, instructions }: ReadStage, base: LintedStage, lint: StageLint): LintedStage {
+export function lintStage({ from, instructions }: ParsedStage, base: LintedStage, lint: StageLint): LintedStage {
   lint.at(from.node)
   const { stage, triggers } = beginStage({ config: base.config, author: '' }, lint.args.budget)
   const walk = new StageWalk(stage, base, lint)

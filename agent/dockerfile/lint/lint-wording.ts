@@ -1,4 +1,4 @@
-import type { ReadStage } from '../dockerfile-stages.ts'
+import type { ParsedStage } from '../dockerfile-stages.ts'
 import type { DockerfileNode } from '../parse-dockerfile.ts'
 import type { ReadNode } from '../read-instruction.ts'
 import { plainWords } from '../split-instruction.ts'
@@ -36,7 +36,7 @@ function lintDescription(keyword: string, names: readonly string[], node: Docker
   )
 }
 
-export function lintStageNames(stages: readonly ReadStage[], report: Report): void {
+export function lintStageNames(stages: readonly ParsedStage[], report: Report): void {
   const seen = new Set<string>()
   for (const { from } of stages) {
     const { name } = from.instruction
@@ -49,7 +49,7 @@ export function lintStageNames(stages: readonly ReadStage[], report: Report): vo
   }
 }
 
-export function lintCasing(stages: readonly ReadStage[], report: Report): void {
+export function lintCasing(stages: readonly ParsedStage[], report: Report): void {
   const nodes = stages.flatMap(({ from, instructions }) => [from.node, ...instructions.map(({ node }) => node)])
   const commands = nodes.map(commandOf)
   const lower = commands.filter(command => command === command.toLowerCase()).length

@@ -28,13 +28,13 @@ export function packArguments(
     pathForHelper(start.path),
     name,
     selection,
-    mapText(mapping, 'uids'),
-    mapText(mapping, 'gids'),
-    ...['', '', flagOf(start.ids)],
+    idMapText(mapping, 'uids'),
+    idMapText(mapping, 'gids'),
+    ...['', '', idMappedFlag(start.ids)],
     ...mountsBelow.flatMap(([destination, mount]) => [
       destination.slice(startPrefix.length),
       pathForHelper(mount.source),
-      flagOf(mount.ids),
+      idMappedFlag(mount.ids),
     ]),
   ]
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
@@ -95,14 +95,14 @@ export function unpackArguments(
   const mapping = ids ?? mounts.find(([, mount]) => mount.ids !== undefined)?.[1].ids
   const argv = [
     pathForHelper(path),
-    flagsOf({ writable, ids }),
+    mountFlags({ writable, ids }),
     typeof base === 'string' ? base : `/${base.toString('hex')}`,
     noOverwriteDirNonDir ? 'files-of-same-kind' : 'files',
     owner === undefined ? '' : `${owner.uid}:${owner.gid}`,
-    mapText(mapping, 'uids'),
-    mapText(mapping, 'gids'),
+    idMapText(mapping, 'uids'),
+    idMapText(mapping, 'gids'),
     ...['', '', bytesMax === undefined ? '0' : `0,${bytesMax}`],
-    ...mounts.flatMap(([destination, mount]) => [destination, pathForHelper(mount.source), flagsOf(mount)]),
+    ...mounts.flatMap(([destination, mount]) => [destination, pathForHelper(mount.source), mountFlags(mount)]),
   ]
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
@@ -122,15 +122,15 @@ export function pathForHelper(path: string): string {
   return path.replace(/^\/proc\/self\//, `/proc/${process.pid}/`)
 }
 
-function flagOf(ids: IdMapping | undefined): string {
+function idMappedFlag(ids: IdMapping | undefined): string {
   return ids === undefined ? '0' : '1'
 }
 
-function flagsOf({ writable, ids }: { readonly writable: boolean; readonly ids?: IdMapping | undefined }): string {
+function mountFlags({ writable, ids }: { readonly writable: boolean; readonly ids?: IdMapping | undefined }): string {
   return `${ids === undefined ? '' : 'm'}${writable ? 'w' : ''}`
 }
 
-function mapText(mapping: IdMapping | undefined, kind: 'uids' | 'gids'): string {
+function idMapText(mapping: IdMapping | undefined, kind: 'uids' | 'gids'): string {
   return (mapping?.[kind] ?? []).map(({ container, host, size }: IdRange) => `${container}:${host}:${size}`).join(',')
 }
 

@@ -37,7 +37,7 @@ export function compactFilter(bytes: Buffer): Buffer {
   for (const architecture of [unusedArchitecture(architectures), ...architectures]) {
     const ranges = rangesOf(program, architecture, starts)
     if (ranges === undefined) return bytes
-    const body = writer.search(ranges)
+    const body = writer.emitBinarySearch(ranges)
     next = next === undefined ? body : writer.branch(OP.equal, architecture, body, next)
   }
   writer.load(DATA.architecture, next ?? 0)
@@ -150,7 +150,7 @@ class FilterWriter {
   readonly #source: readonly FilterInstruction[]
   readonly #reversed: FilterInstruction[] = []
   readonly #copies = new Map<number, number>()
-  readonly #ends = new Map<number, number>()
+  readonly #returnPositions = new Map<number, number>()
 
   constructor(source: readonly FilterInstruction[]) {
     this.#source = source
@@ -172,7 +172,7 @@ class FilterWriter {
     return this.#add({ code, jt: length - jt, jf: length - jf, k })
   }
 
-  search(ranges: readonly Range[]): number {
+  emitBinarySearch(ranges: readonly Range[]): number {
     const [only] = ranges
     if (ranges.length === 1 && only !== undefined) return this.#copy(only.at)
     return this.load(DATA.call, this.#searchIn(ranges))
@@ -207,10 +207,10 @@ class FilterWriter {
 
   /** Emits a return. It is duplicated if the previous one is out of reach, which costs no more than a jump. */
   #emitReturn(instruction: FilterInstruction): number {
-    const known = this.#ends.get(instruction.k)
+    const known = this.#returnPositions.get(instruction.k)
     if (known !== undefined && this.#reversed.length - known < BRANCH_MAX) return known
     const position = this.#add(instruction)
-    this.#ends.set(instruction.k, position)
+    this.#returnPositions.set(instruction.k, position)
     return position
   }
 

@@ -54,7 +54,7 @@ const CONTROLLERS = ['memory', 'cpu', 'pids'] as const
 export class StepLimits {
   readonly #options: StepLimitsOptions
   readonly #changes = new Mutex()
-  #steps = 0
+  #runningSteps = 0
   #idleRounds = 0
   #hasSharedCgroup = false
   /** The limit in force; 0 for none. */
@@ -67,7 +67,7 @@ export class StepLimits {
   /** @param asked the limits that the build's client requests, which apply within the shared ones */
   async admit(asked: HostConfig): Promise<AdmittedStep> {
     const { cgroup, settings, kernel } = this.#options
-    this.#steps++
+    this.#runningSteps++
     this.#idleRounds = 0
     const isShared = !asked.CgroupParent && (await this.#changes.run(() => this.#ensureSharedCgroup()))
     const { cpuShares = CPU_SHARES_DEFAULT, processes = Math.min(kernel.host.tasksMax >> 2, PROCESSES_MAX) } =
@@ -81,7 +81,7 @@ export class StepLimits {
       hostConfig: { ...asked, ...placed, PidsLimit: processes, OomScoreAdj: OOM_SCORE },
       describeMemory: () =>
         describeMemory(asked.Memory ?? 0, isShared ? this.#memoryBytes : standaloneLimitBytes, settings()),
-      [Symbol.dispose]: () => void this.#steps--,
+      [Symbol.dispose]: () => void this.#runningSteps--,
     }
   }
 
@@ -122,7 +122,7 @@ export class StepLimits {
     for (let isOver = false; !isOver;) {
       await clock.sleep(ADJUST_INTERVAL_MS, signal).catch(() => undefined)
       isOver = await this.#changes.run(async () => {
-        if (this.#steps === 0) this.#idleRounds++
+        if (this.#runningSteps === 0) this.#idleRounds++
         if (signal.aborted || this.#idleRounds > IDLE_ROUNDS_MAX) {
           this.#hasSharedCgroup = false
           await kernel.cgroups.remove(cgroup)

@@ -43,7 +43,7 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
           ALWAYS_ACCEPTED,
           sourceRules(restrictedPorts(rules), family),
         ),
-        ...chain('relay_sources', 'prerouting priority -110', ALWAYS_ACCEPTED, relayRules(rules, family)),
+        ...chain('relay_sources', 'prerouting priority -110', ALWAYS_ACCEPTED, dropBypassingRules(rules, family)),
         ...chain(
           'cluster_sources',
           'input priority 0',
@@ -83,12 +83,12 @@ export function bypassingPorts({ ingress, ports, userFamilies = [] }: HostRules)
   if (userFamilies.length === 0) return []
   const isFiltered = ({ address, isIpv4Network }: IngressPort): boolean =>
     familyOf(address) === 6 && (isIpv4Network !== true || userFamilies.includes(6))
-  const isOutside6 = (hostIp: string): boolean => hostIp.includes(':') && hostIp !== '::1'
+  const isNonLoopbackIpv6 = (hostIp: string): boolean => hostIp.includes(':') && hostIp !== '::1'
   const filtered = new Set(ingress.filter(isFiltered).map(({ port }) => port))
   return [
-    ...ingress.filter(({ port, hostIp }) => !filtered.has(port) && (hostIp === '' || isOutside6(hostIp))),
+    ...ingress.filter(({ port, hostIp }) => !filtered.has(port) && (hostIp === '' || isNonLoopbackIpv6(hostIp))),
     ...ports
-      .filter(({ hostIp, containerIp }) => isOutside6(hostIp) && familyOf(containerIp) === 4)
+      .filter(({ hostIp, containerIp }) => isNonLoopbackIpv6(hostIp) && familyOf(containerIp) === 4)
       .map(each => ({ ...each, port: each.hostPort })),
   ].flatMap(({ protocol, port, sources }) => (sources === undefined ? `${protocol} . ${port}` : []))
 }
@@ -147,7 +147,7 @@ function clusterRules(
   }
 }
 
-function relayRules(rules: HostRules, family: Family): readonly string[] {
+function dropBypassingRules(rules: HostRules, family: Family): readonly string[] {
   const ports = family === 4 ? [] : bypassingPorts(rules)
   return ports.length === 0 ? [] : [`meta l4proto . th dport ${setOf(ports)} fib daddr type local drop`]
 }

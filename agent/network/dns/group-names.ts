@@ -49,7 +49,7 @@ export class GroupNames {
    */
   own(client: OverlayService, name: string, withoutGroup: readonly string[]): readonly string[] | undefined {
     const bare = name.startsWith(ALL_TASKS) ? name.slice(ALL_TASKS.length) : name
-    const own = (this.#groups.get(client.group ?? '') ?? []).filter(service => isCalled(service, bare))
+    const own = (this.#groups.get(client.group ?? '') ?? []).filter(service => hasNameOrAlias(service, bare))
     if (own.some(service => lower(service.nameInGroup) === bare)) return addressesOf(own, name !== bare)
     // A client without names belongs to a removed service.
     if (own.length === 0 && client.names.length > 0) return undefined
@@ -86,7 +86,7 @@ export class GroupNames {
   }
 }
 
-function isCalled(service: OverlayService, name: string): boolean {
+function hasNameOrAlias(service: OverlayService, name: string): boolean {
   return lower(service.nameInGroup) === name || service.names.some(each => lower(each) === name)
 }
 

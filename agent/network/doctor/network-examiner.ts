@@ -71,7 +71,7 @@ export class NetworkExaminer {
       const network = this.#deps.overlays.get(requested.ID ?? '')
       return network === undefined ? [] : [{ wish: requested, network }]
     })
-    const [compared, paths, dnsFaults, managers] = await Promise.all([
+    const [kernelFaults, paths, dnsFaults, managers] = await Promise.all([
       this.#compareWithKernel(
         known.map(({ network }) => ({ network, containers: IsBrief ? [] : this.#containers(network) })),
         withLock,
@@ -82,10 +82,10 @@ export class NetworkExaminer {
           this.#checkNames(wish, network, IsBrief ? [] : this.#containers(network), withLock, signal),
         ),
       ),
-      this.#closedManagers(Managers, signal),
+      this.#unreachableManagers(Managers, signal),
     ])
     return {
-      Faults: unique([...compared, ...dnsFaults.flat()]),
+      Faults: unique([...kernelFaults, ...dnsFaults.flat()]),
       Networks: paths.flat(),
       ClosedManagers: managers,
       Drops: IsBrief ? [] : await this.#findDrops(),
@@ -187,7 +187,7 @@ export class NetworkExaminer {
     }
   }
 
-  async #closedManagers(addresses: readonly string[], signal: AbortSignal): Promise<readonly ClosedManager[]> {
+  async #unreachableManagers(addresses: readonly string[], signal: AbortSignal): Promise<readonly ClosedManager[]> {
     const closed = await Promise.all(
       addresses.map(async Address => {
         const { host, port } = splitAddress(Address)

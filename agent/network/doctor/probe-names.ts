@@ -13,7 +13,7 @@ import { isSameSet, RESTART_REMEDY } from './overlay-faults.ts'
 
 /** Short, because the resolver runs in this process. */
 const QUERY_TIMEOUT_MS = 1200
-const USUAL_MS = 100
+const USUAL_RESPONSE_MS = 100
 
 /** Resolves a service's name as the container would, and compares the answer with the table. */
 export async function nameFaults(
@@ -60,7 +60,7 @@ async function queryResolver(
       resolve(answer)
     }
     // This timeout does not count time during which the process was stalled.
-    const timer = afterRunning(clock, QUERY_TIMEOUT_MS, () => done(undefined), USUAL_MS)
+    const timer = afterRunning(clock, QUERY_TIMEOUT_MS, () => done(undefined), USUAL_RESPONSE_MS)
     socket.once('error', () => done(undefined))
     socket.once('message', bytes => done(addressesIn(bytes)))
     socket.bind({ fd: sockets.bind(netns, 'udp', '0.0.0.0', 0).fd }, () =>

@@ -17,12 +17,12 @@ const oneOf =
   (...values: readonly string[]) =>
   (value: string) =>
     values.includes(value) || `only ${values.join(', ')}`
-const valuesMatching = (pattern: RegExp, instead: string) => (values: readonly string[]) => {
+const valuesMatching = (pattern: RegExp, hint: string) => (values: readonly string[]) => {
   const refused = values.find(value => !pattern.test(value))
-  return refused === undefined || `not ${refused}, ${instead}`
+  return refused === undefined || `not ${refused}, ${hint}`
 }
-const keysMatching = (pattern: RegExp, instead: string) => (texts: Texts) =>
-  valuesMatching(pattern, instead)(Object.keys(texts))
+const keysMatching = (pattern: RegExp, hint: string) => (texts: Texts) =>
+  valuesMatching(pattern, hint)(Object.keys(texts))
 
 /** Labels that the cluster acts on must be on the allowlist `known`. All other labels are allowed. */
 const labels = (known: string) =>

@@ -132,13 +132,14 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   const byImage = productOfImage(image)
   // A template's variables are the user's, and a shared env_file gives REDIS_VERSION to every service.
   const hasOfficialEntrypoint = /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
-  const byBase = PRODUCTS.find(each => hasOfficialEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
-  const product = byCommand ?? byImage ?? byBase ?? PRODUCTS.find(each => distinctiveTargetsOf(each, mounts).length > 0)
+  const byBaseImage = PRODUCTS.find(each => hasOfficialEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
+  const product =
+    byCommand ?? byImage ?? byBaseImage ?? PRODUCTS.find(each => distinctiveTargetsOf(each, mounts).length > 0)
   const data = product && locateData(product, workload, command)
   if (product === undefined || data === undefined) return undefined
   // The official entrypoints pass a command that begins with an option to the server.
   const runsDefaultCommand = (entrypoint.length === 0 || hasOfficialEntrypoint) && (args[0] ?? '-').startsWith('-')
-  const runsImageServer = (byImage ?? byBase) !== undefined && runsDefaultCommand && !WITHOUT_DATA.test(command)
+  const runsImageServer = (byImage ?? byBaseImage) !== undefined && runsDefaultCommand && !WITHOUT_DATA.test(command)
   return { name: product.name, ...data, isServer: byCommand !== undefined || runsImageServer }
 }
 

@@ -54,10 +54,10 @@ export const OWN_CAPABILITY = {
   fetchesPushedImages: true,
 } as const satisfies Partial<NodeDescription>
 
-type Described = { readonly description?: NodeDescription | undefined }
+type DescribedNode = { readonly description?: NodeDescription | undefined }
 
 /** A node's capability; 0 if it has never connected. No other code reads the booleans of 0.1.0. */
-export function capabilityOf({ description }: Described): number {
+export function capabilityOf({ description }: DescribedNode): number {
   if (description === undefined) return 0
   if (description.capability !== undefined) return description.capability
   const { followsRoot, keepsStacks, keepsVolumes, keepsClusterVolumes, fetchesPushedImages } = description
@@ -71,7 +71,7 @@ export function capabilityFor(ability: Ability): number {
   return CAPABILITIES.find(({ adds }) => (adds as readonly Ability[]).includes(ability))?.number ?? Infinity
 }
 
-export function supports(node: Described | undefined, ability: Ability): boolean {
+export function supports(node: DescribedNode | undefined, ability: Ability): boolean {
   return node !== undefined && capabilityOf(node) >= capabilityFor(ability)
 }
 
@@ -79,7 +79,7 @@ export function supports(node: Described | undefined, ability: Ability): boolean
  * @throws ShoalError `node-too-old` (failed-precondition) for a node below the oldest supported number, and for one
  * that would reach only the first subnet of an enlarged ingress network
  */
-export function refuseUnsupported(node: Described, networks: () => readonly Network[] = () => []): void {
+export function refuseUnsupported(node: DescribedNode, networks: () => readonly Network[] = () => []): void {
   if (node.description === undefined || capabilityOf(node) >= CAPABILITY) return
   const isEnlarged = networks().some(({ state }) => (state?.ipam?.configs.length ?? 0) > 1)
   const requiredCapability = isEnlarged ? capabilityFor('ingress-changes') : CAPABILITY_MIN
@@ -101,7 +101,7 @@ export function shownVersion(description: NodeDescription): string {
 }
 
 /** For messages: "h2 (0.1.0), h3 (0.1.0-pre.2)". */
-export function withVersions(nodes: readonly (Described & { readonly id: string })[]): string {
+export function withVersions(nodes: readonly (DescribedNode & { readonly id: string })[]): string {
   const text = ({ id, description }: (typeof nodes)[number]): string =>
     description === undefined
       ? `${id} (has not reported its version)`

@@ -33,13 +33,13 @@ const NO_ARGUMENTS: MethodArguments = { operands: [], piped: NOT_PIPED }
 /** Evaluates pipelines, and holds the variables of one run of a template. */
 export class Evaluator {
   readonly #execution: Execution
-  readonly #template: string
+  readonly #templateName: string
   readonly #variables: Variable[]
   /** The node that error messages name. */
   #node: Node | undefined
-  constructor(execution: Execution, template: string, data: Value, caller?: Call) {
+  constructor(execution: Execution, templateName: string, data: Value, caller?: Call) {
     this.#execution = execution
-    this.#template = template
+    this.#templateName = templateName
     this.#variables = [{ name: '$', value: data }]
     this.#node = caller
   }
@@ -240,7 +240,7 @@ export class Evaluator {
     const lineStart = before.lastIndexOf('\n') + 1
     const place = `${name}:${before.split('\n').length}:${byteLength(before.slice(lineStart))}`
     const shown = this.#node === undefined ? '' : ` at <${showNode(this.#node)}>`
-    throw templateFailure(code, `template: ${place}: executing ${quoteText(this.#template)}${shown}: ${message}`)
+    throw templateFailure(code, `template: ${place}: executing ${quoteText(this.#templateName)}${shown}: ${message}`)
   }
 }
 

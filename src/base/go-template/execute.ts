@@ -1,6 +1,6 @@
 import { Evaluator, type Execution } from './evaluate.ts'
 import { TooCostly } from './errors-and-limits.ts'
-import type { Call, Choice, Pipeline, Statement } from './nodes.ts'
+import type { Call, Branch, Pipeline, Statement } from './nodes.ts'
 import { showValue } from './print.ts'
 import { quoteText } from './quote.ts'
 import { GoList, GoMap, isTrue, type Value } from './value.ts'
@@ -11,19 +11,19 @@ type Jump = 'break' | 'continue' | undefined
 /** Executes one template, or one that it includes. */
 export class Executor {
   readonly #execution: Execution
-  readonly #template: string
+  readonly #templateName: string
   readonly #evaluator: Evaluator
   readonly #output: string[]
-  constructor(execution: Execution, template: string, data: Value, output: string[], caller?: Call) {
+  constructor(execution: Execution, templateName: string, data: Value, output: string[], caller?: Call) {
     this.#execution = execution
-    this.#template = template
-    this.#evaluator = new Evaluator(execution, template, data, caller)
+    this.#templateName = templateName
+    this.#evaluator = new Evaluator(execution, templateName, data, caller)
     this.#output = output
   }
 
   /** @throws ShoalError `template-unknown-field`, `template-failed`, `template-too-costly` */
   run(data: Value): void {
-    const statements = this.#execution.definitions.get(this.#template) ?? []
+    const statements = this.#execution.definitions.get(this.#templateName) ?? []
     try {
       this.#statements(data, statements)
     } catch (error) {
@@ -60,7 +60,7 @@ export class Executor {
         this.#call(dot, statement)
         return undefined
       default:
-        return this.#evaluator.scoped(() => this.#choice(dot, statement))
+        return this.#evaluator.scoped(() => this.#branch(dot, statement))
     }
   }
 
@@ -69,14 +69,14 @@ export class Executor {
     this.#output.push(text)
   }
 
-  #choice(dot: Value, choice: Choice): Jump {
-    if (choice.kind === 'range') return this.#range(dot, choice)
-    const value = this.#evaluator.pipeline(dot, choice.pipeline)
-    if (!isTrue(value)) return this.#statements(dot, choice.otherwise)
-    return this.#statements(choice.kind === 'with' ? value : dot, choice.body)
+  #branch(dot: Value, branch: Branch): Jump {
+    if (branch.kind === 'range') return this.#range(dot, branch)
+    const value = this.#evaluator.pipeline(dot, branch.pipeline)
+    if (!isTrue(value)) return this.#statements(dot, branch.otherwise)
+    return this.#statements(branch.kind === 'with' ? value : dot, branch.body)
   }
 
-  #range(dot: Value, { pipeline, body, otherwise }: Choice): Jump {
+  #range(dot: Value, { pipeline, body, otherwise }: Branch): Jump {
     const value = this.#evaluator.pipeline(dot, pipeline)
     let isEmpty = true
     for (const [key, item] of this.#items(value, pipeline)) {

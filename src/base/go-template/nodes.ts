@@ -31,7 +31,7 @@ export interface Pipeline {
   readonly at: number
 }
 
-export interface Choice {
+export interface Branch {
   readonly kind: 'if' | 'with' | 'range'
   readonly pipeline: Pipeline
   readonly body: readonly Statement[]
@@ -50,7 +50,7 @@ export type Statement =
   | { readonly kind: 'text'; readonly text: string; readonly at: number }
   | { readonly kind: 'break' | 'continue'; readonly at: number }
   | Pipeline
-  | Choice
+  | Branch
   | Call
 
 /** Prints a node as it appears in Go's error messages. */

@@ -1,5 +1,5 @@
 import { templateFailure, TooCostly, type TemplateBudget } from './errors-and-limits.ts'
-import type { Choice, Statement } from './nodes.ts'
+import type { Branch, Statement } from './nodes.ts'
 import { PipelineParser } from './pipeline-parser.ts'
 import { quoteText } from './quote.ts'
 import { TokenReader } from './token-reader.ts'
@@ -69,7 +69,7 @@ class Parser {
       case 'with':
       case 'range':
         this.#reader.takeNonSpace()
-        return this.#choice(word.text, word.at)
+        return this.#branch(word.text, word.at)
       case 'break':
       case 'continue':
         this.#reader.takeNonSpace()
@@ -94,11 +94,11 @@ class Parser {
     }
   }
 
-  #choice(kind: Choice['kind'], at: number): Choice {
-    return this.#pipelines.scoped(() => this.#readChoice(kind, at))
+  #branch(kind: Branch['kind'], at: number): Branch {
+    return this.#pipelines.scoped(() => this.#readBranch(kind, at))
   }
 
-  #readChoice(kind: Choice['kind'], at: number): Choice {
+  #readBranch(kind: Branch['kind'], at: number): Branch {
     const pipeline = this.#pipelines.pipeline(kind, 'close')
     if (kind === 'range') this.#loopDepth++
     const body = this.#reader.deeper(() => this.#statements())
@@ -111,11 +111,11 @@ class Parser {
   }
 
   /** The rest after {{else. {{else if …}} needs no {{end}} of its own. */
-  #otherwise(kind: Choice['kind']): readonly Statement[] {
+  #otherwise(kind: Branch['kind']): readonly Statement[] {
     const word = this.#reader.peekNonSpace()
     if (kind !== 'range' && word.kind === 'keyword' && word.text === kind) {
       this.#reader.takeNonSpace()
-      return [this.#reader.deeper(() => this.#choice(kind, word.at))]
+      return [this.#reader.deeper(() => this.#branch(kind, word.at))]
     }
     this.#close('else')
     const rest = this.#reader.deeper(() => this.#statements())

@@ -55,13 +55,13 @@ export class PipelineParser {
     const commands: Command[] = []
     while (true) {
       const token = this.#reader.peekNonSpace()
-      const isEnd = end === 'close' ? token.kind === 'close' : isSign(token, ')')
+      const isEnd = end === 'close' ? token.kind === 'close' : isPunctuation(token, ')')
       if (isEnd) {
         this.#reader.takeNonSpace()
         this.#checkPipeline(commands, context)
         return { kind: 'pipeline', variables, isAssignment, commands, at }
       }
-      if (!BEGINS_COMMAND.has(token.kind) && !isSign(token, '('))
+      if (!BEGINS_COMMAND.has(token.kind) && !isPunctuation(token, '('))
         this.#reader.unexpected(this.#reader.takeNonSpace(), context)
       commands.push(this.#command())
     }
@@ -82,7 +82,7 @@ export class PipelineParser {
       const from = this.#reader.position
       const variable = this.#reader.takeNonSpace()
       const sign = this.#reader.peekNonSpace()
-      if (isSign(sign, ',')) {
+      if (isPunctuation(sign, ',')) {
         this.#reader.takeNonSpace()
         variables.push(variable.text)
         this.#declare(variable.text)
@@ -90,7 +90,7 @@ export class PipelineParser {
         if (this.#reader.peekNonSpace().kind !== 'variable') this.#reader.fail('range can only initialize variables')
         continue
       }
-      if (isSign(sign, ':=') || isSign(sign, '=')) {
+      if (isPunctuation(sign, ':=') || isPunctuation(sign, '=')) {
         this.#reader.takeNonSpace()
         variables.push(variable.text)
         this.#declare(variable.text)
@@ -116,8 +116,8 @@ export class PipelineParser {
       if (operand !== undefined) operands.push(operand)
       const token = this.#reader.take()
       if (token.kind === 'space') continue
-      if (token.kind === 'close' || isSign(token, ')')) this.#reader.goBack(this.#reader.position - 1)
-      else if (!isSign(token, '|')) this.#reader.unexpected(token, 'operand')
+      if (token.kind === 'close' || isPunctuation(token, ')')) this.#reader.goBack(this.#reader.position - 1)
+      else if (!isPunctuation(token, '|')) this.#reader.unexpected(token, 'operand')
       if (operands.length === 0) this.#reader.fail('empty command')
       return { kind: 'command', operands, at }
     }
@@ -140,7 +140,7 @@ export class PipelineParser {
   #term(): Operand | undefined {
     const token = this.#reader.peekNonSpace()
     const { at, text } = token
-    if (isSign(token, '(')) {
+    if (isPunctuation(token, '(')) {
       this.#reader.takeNonSpace()
       return this.#reader.deeper(() => this.pipeline('parenthesized pipeline', ')'))
     }
@@ -191,7 +191,7 @@ export class PipelineParser {
   }
 }
 
-function isSign(token: Token, sign: string): boolean {
+function isPunctuation(token: Token, sign: string): boolean {
   return token.kind === 'sign' && token.text === sign
 }
 
@@ -209,9 +209,9 @@ function readNumber(source: string): bigint | number | string {
     if (whole >= INT_LIMIT) return `integer overflow: ${quoteText(source)}`
     return sign === '-' ? -whole : whole
   }
-  const size = parseFloatLiteral(digits.replaceAll('_', ''))
-  if (!Number.isFinite(size)) return `illegal number syntax: ${quoteText(source)}`
-  return sign === '-' ? -size : size
+  const magnitude = parseFloatLiteral(digits.replaceAll('_', ''))
+  if (!Number.isFinite(magnitude)) return `illegal number syntax: ${quoteText(source)}`
+  return sign === '-' ? -magnitude : magnitude
 }
 
 function parseFloatLiteral(digits: string): number {

@@ -84,10 +84,10 @@ function formatText(text: string, directive: Directive, isGoSyntax: boolean): st
         : Array.from(text).slice(0, precision).join('')
   if (isHex) {
     const pairs = Array.from(bytesOfText(cut), byte => byte.toString(16).padStart(2, '0'))
-    const mark = flags.includes('#') ? '0x' : ''
+    const basePrefix = flags.includes('#') ? '0x' : ''
     const hex = flags.includes(' ')
-      ? pairs.map(pair => mark + pair).join(' ')
-      : (pairs.length > 0 ? mark : '') + pairs.join('')
+      ? pairs.map(pair => basePrefix + pair).join(' ')
+      : (pairs.length > 0 ? basePrefix : '') + pairs.join('')
     return pad(verb === 'X' ? hex.toUpperCase() : hex, directive)
   }
   if (verb === 'q' || isGoSyntax) {
@@ -110,12 +110,12 @@ const BASES: Readonly<Record<string, readonly [base: number, mark: string]>> = {
 function formatInteger(value: bigint, directive: Directive): string | undefined {
   const { verb, flags, width = 0, precision } = directive
   if (verb === 'c' || verb === 'q' || verb === 'U') return formatCharacter(value, directive)
-  const [base, mark] = BASES[verb] ?? []
+  const [base, basePrefix] = BASES[verb] ?? []
   if (base === undefined) return undefined
   const sign = value < 0n ? '-' : signOf(flags)
   const digits = (value < 0n ? -value : value).toString(base)
   if (precision === 0 && value === 0n) return ' '.repeat(width)
-  const prefix = verb === 'O' ? '0o' : flags.includes('#') && verb !== 'v' ? mark : ''
+  const prefix = verb === 'O' ? '0o' : flags.includes('#') && verb !== 'v' ? basePrefix : ''
   const least = precision ?? (flags.includes('0') ? width - sign.length : 0)
   // The leading zero of octal numbers counts as a digit.
   const body = digits.padStart(least, '0')
@@ -137,9 +137,10 @@ function formatNumber(value: number, directive: Directive): string | undefined {
   const { verb, flags, width = 0, precision } = directive
   if (!'veEfFgG'.includes(verb)) return undefined
   const sign = value < 0 || Object.is(value, -0) ? '-' : signOf(flags)
-  const size = formatFloat(Math.abs(value), verb === 'v' ? 'g' : verb, precision)
-  const zeros = flags.includes('0') && !flags.includes('-') ? size.padStart(width - sign.length, '0') : size
-  return pad(sign + zeros, { ...directive, flags: flags.replaceAll('0', '') })
+  const magnitude = formatFloat(Math.abs(value), verb === 'v' ? 'g' : verb, precision)
+  const zeroPadded =
+    flags.includes('0') && !flags.includes('-') ? magnitude.padStart(width - sign.length, '0') : magnitude
+  return pad(sign + zeroPadded, { ...directive, flags: flags.replaceAll('0', '') })
 }
 
 function signOf(flags: string): string {

@@ -110,13 +110,13 @@ class Tokenizer {
   /** Returns the closing delimiter, or undefined after an error. */
   #action(): string | undefined {
     if (this.#tokens.at(-1)?.kind === 'failure') return undefined
-    this.#take('open', /^\{\{-[ \t\r\n]/.test(this.#source.slice(this.#at, this.#at + 4)) ? '{{-' : '{{')
+    this.#emit('open', /^\{\{-[ \t\r\n]/.test(this.#source.slice(this.#at, this.#at + 4)) ? '{{-' : '{{')
     this.#parens = 0
     while (true) {
       const closing = this.#match(CLOSE)
       if (closing !== undefined) {
         if (this.#parens > 0) return this.#fail('unclosed left paren')
-        this.#take('close', closing)
+        this.#emit('close', closing)
         return closing
       }
       if (!this.#tokenInAction()) return undefined
@@ -126,7 +126,7 @@ class Tokenizer {
   /** Reads one token between the braces; false after an error. */
   #tokenInAction(): boolean {
     const space = this.#match(SPACE)
-    if (space !== undefined) return this.#take('space', space)
+    if (space !== undefined) return this.#emit('space', space)
     const next = this.#source.charAt(this.#at)
     if (next === '') return this.#failed('unclosed action')
     if (next === '"') return this.#literal('text literal', TEXT_LITERAL, 'unterminated quoted string')
@@ -136,20 +136,20 @@ class Tokenizer {
     if (next === '.' && !/\d/.test(this.#source.charAt(this.#at + 1))) return this.#word('field', '.')
     if (/[\d.+-]/.test(next)) return this.#number()
     if (/[\p{L}_]/u.test(this.#character())) return this.#word('name', '')
-    return this.#sign(next)
+    return this.#punctuation(next)
   }
 
-  #sign(next: string): boolean {
+  #punctuation(next: string): boolean {
     if (next === ':' && this.#source.charAt(this.#at + 1) !== '=') return this.#failed('expected :=')
     if (next === '(') this.#parens++
     if (next === ')' && --this.#parens < 0) return this.#failed('unexpected right paren')
-    if (/[!-~]/.test(next)) return this.#take('sign', next === ':' ? ':=' : next)
+    if (/[!-~]/.test(next)) return this.#emit('sign', next === ':' ? ':=' : next)
     return this.#failed(`unrecognized character in action: ${showCharacter(this.#character())}`)
   }
 
   #literal(kind: TokenKind, pattern: RegExp, unfinished: string): boolean {
     const literal = this.#match(pattern)
-    return literal === undefined ? this.#failed(unfinished) : this.#take(kind, literal)
+    return literal === undefined ? this.#failed(unfinished) : this.#emit(kind, literal)
   }
 
   /** A name, or one after a dollar sign or a dot. */
@@ -161,18 +161,18 @@ class Tokenizer {
       this.#at += word.length
       return this.#failed(`bad character ${showCharacter(this.#character())}`)
     }
-    if (word === '.') return this.#take('dot', word)
-    if (kind !== 'name') return this.#take(kind, word)
-    if (word === 'true' || word === 'false') return this.#take('bool', word)
-    if (word === 'nil') return this.#take('nil', word)
-    return this.#take(KEYWORDS.has(word) ? 'keyword' : 'name', word)
+    if (word === '.') return this.#emit('dot', word)
+    if (kind !== 'name') return this.#emit(kind, word)
+    if (word === 'true' || word === 'false') return this.#emit('bool', word)
+    if (word === 'nil') return this.#emit('nil', word)
+    return this.#emit(KEYWORDS.has(word) ? 'keyword' : 'name', word)
   }
 
   #number(): boolean {
     const number = this.#match(NUMBER) ?? ''
     WRONG_AFTER_NUMBER.lastIndex = this.#at + number.length
     const next = WRONG_AFTER_NUMBER.exec(this.#source)?.[0] ?? ''
-    return next === '' ? this.#take('number', number) : this.#failed(`bad number syntax: ${quoteText(number + next)}`)
+    return next === '' ? this.#emit('number', number) : this.#failed(`bad number syntax: ${quoteText(number + next)}`)
   }
 
   #match(pattern: RegExp): string | undefined {
@@ -184,7 +184,7 @@ class Tokenizer {
     return String.fromCodePoint(this.#source.codePointAt(this.#at) ?? 0)
   }
 
-  #take(kind: TokenKind, text: string): true {
+  #emit(kind: TokenKind, text: string): true {
     this.#onToken()
     this.#tokens.push({ kind, text, at: this.#at, line: this.#line })
     this.#advance(text.length)

@@ -30,19 +30,20 @@ export async function buildImage(
   // A failed build must not leave the id of an earlier one.
   if (flags.iidfile !== undefined && !flags.iidfile.startsWith('/dev/')) await rm(flags.iidfile, { force: true })
   const [buildKitFlag] = buildKitOnlyFlags(flags, context)
-  const classic = async (reason: string): Promise<boolean> => {
+  const buildWithClassicApi = async (reason: string): Promise<boolean> => {
     if (buildKitFlag !== undefined)
       throw new ShoalError('not-implemented', 'not-supported', `${buildKitFlag} needs BuildKit's API, but ${reason}`)
     return (await import('./classic/build-classic.ts')).buildClassic(context, path, flags, stdin)
   }
-  if (isFalse(context.environment['DOCKER_BUILDKIT'])) return classic('DOCKER_BUILDKIT selects the classic one')
+  if (isFalse(context.environment['DOCKER_BUILDKIT']))
+    return buildWithClassicApi('DOCKER_BUILDKIT selects the classic one')
   const connected = await connectBuilder(context)
-  if (typeof connected === 'string') return classic(`the daemon does not serve it (${connected})`)
+  if (typeof connected === 'string') return buildWithClassicApi(`the daemon does not serve it (${connected})`)
   using builder = connected
   const classicFlag = await classicOnlyFlag(context, builder, flags)
-  if (classicFlag !== undefined) return await classic(`${classicFlag} needs the classic one`)
+  if (classicFlag !== undefined) return await buildWithClassicApi(`${classicFlag} needs the classic one`)
   if (!flags.rm || flags['no-rm']) {
-    if (buildKitFlag === undefined) return await classic('')
+    if (buildKitFlag === undefined) return await buildWithClassicApi('')
     printError(context, `WARNING: --rm=false has no effect together with ${buildKitFlag}`)
   }
   return await buildWithSolver(context, builder, { path, flags, stdin })

@@ -11,15 +11,15 @@ export const EXIT_USAGE = 125
  */
 export function reportUsage<T>(
   context: Pick<CliContext, 'stderr' | 'setExitCode'>,
-  name: string,
-  read: () => T,
+  commandName: string,
+  parse: () => T,
   usageLine?: string,
 ): T | undefined {
   try {
-    return read()
+    return parse()
   } catch (error) {
     if (!hasCode(error, 'bad-usage')) throw error
-    const more = `Run '${name} --help' for more information`
+    const more = `Run '${commandName} --help' for more information`
     context.stderr.write(`${messageOf(error)}\n\n${usageLine === undefined ? '' : `Usage:  ${usageLine}\n\n`}${more}\n`)
     context.setExitCode(EXIT_USAGE)
     return undefined

@@ -2,7 +2,7 @@ import { GoList, GoStruct } from '../../base/go-template/value.ts'
 import { humanSize } from '../../base/human-size.ts'
 import { listBuildCache } from './build-cache-list.ts'
 import { listContainers } from './container-list.ts'
-import { buildBytes, otherRows, type DiskUsage } from './disk-usage.ts'
+import { buildCacheBytes, otherRows, type DiskUsage } from './disk-usage.ts'
 import { Format } from './format.ts'
 import { listImages } from './image-list.ts'
 import { renderList, valueOfRow, type Listing, type ListRow } from './list.ts'
@@ -25,7 +25,7 @@ export function renderUsageDetails(usage: DiskUsage, nowMs: number, format: stri
     `Images space usage:\n\n${renderList(images, {})}`,
     `Containers space usage:\n\n${renderList(containers, {})}`,
     `Local Volumes space usage:\n\n${renderList(volumes, {})}`,
-    `Build cache usage: ${humanSize(buildBytes(usage.BuildCache ?? []), 4)}\n\n${renderList(builds, {})}`,
+    `Build cache usage: ${humanSize(buildCacheBytes(usage.BuildCache ?? []), 4)}\n\n${renderList(builds, {})}`,
     ...(usage.ShoalUsage === undefined ? [] : [`Other space usage:\n\n${renderList(listOthers(usage), {})}`]),
   ].join('\n\n')
 }

@@ -84,7 +84,7 @@ function volumesRow(volumes: readonly Volume[]): UsageRow {
 
 function buildsRow(records: readonly BuildCacheRecord[]): UsageRow {
   const unshared = records.filter(({ Shared }) => !Shared)
-  const bytes = buildBytes(records)
+  const bytes = buildCacheBytes(records)
   const usedBytes = sum(
     unshared.filter(({ InUse }) => InUse),
     ({ Size }) => Size,
@@ -99,7 +99,7 @@ function buildsRow(records: readonly BuildCacheRecord[]): UsageRow {
 }
 
 /** Disk usage of the build cache without layers that images share. */
-export function buildBytes(records: readonly BuildCacheRecord[]): number {
+export function buildCacheBytes(records: readonly BuildCacheRecord[]): number {
   return sum(
     records.filter(({ Shared }) => !Shared),
     ({ Size }) => Size,

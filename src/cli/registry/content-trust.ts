@@ -13,7 +13,7 @@ export const TRUST_FLAGS = {
  * Refuses DOCKER_CONTENT_TRUST: image signatures are not verified, and the user must not rely on them.
  * @throws ShoalError `not-supported`
  */
-export function refuseTrust({ environment }: CliContext, isDisabled: boolean, given: ReadonlySet<string>): void {
+export function refuseContentTrust({ environment }: CliContext, isDisabled: boolean, given: ReadonlySet<string>): void {
   const isAskedFor = given.has('disable-content-trust')
     ? !isDisabled
     : /^(1|t|true)$/i.test(environment['DOCKER_CONTENT_TRUST'] ?? '')

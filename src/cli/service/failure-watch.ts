@@ -1,6 +1,12 @@
 import type { Service } from '../../api/engine/swarm-json.ts'
 import type { CliContext } from '../cli-context.ts'
-import { describeTaskEnd, hasFailed, newest, type ServiceFailure, type ServiceProgress } from './service-progress.ts'
+import {
+  describeTaskEnd,
+  hasFailed,
+  lastUpdatedTask,
+  type ServiceFailure,
+  type ServiceProgress,
+} from './service-progress.ts'
 
 /** Tracks how long services have been failing: some failures are temporary, and count only after a while. */
 export class FailureWatch {
@@ -29,7 +35,7 @@ export async function withCause(
   const tasks = await context.api().get('/tasks', { filters })
   const beganMs = Date.parse(service.UpdateStatus.StartedAt ?? '')
   const failed = tasks.filter(task => hasFailed(service, task) && Date.parse(task.CreatedAt ?? '') >= beganMs)
-  const last = newest(failed)
+  const last = lastUpdatedTask(failed)
   if (last?.ID === undefined) return failure
   const [what] = failure.reason.split(':')
   return { ...failure, reason: `${what}: ${describeTaskEnd(service, last, failed.length)}`, taskId: last.ID }

@@ -73,7 +73,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: St
   const isUpdating = state === 'updating' || state === 'rollback_started'
   const isDone = done >= wanted && !isUpdating
   const failed = currentRunTasks.filter(task => hasFailed(service, task) && !earlier.ended.has(task.ID ?? ''))
-  const last = newest(failed)
+  const last = lastUpdatedTask(failed)
   const message = service.UpdateStatus?.Message ?? ''
   // Pausing the rollback of the watched update does not undo that update's failure.
   const isNewRollbackPaused =
@@ -107,7 +107,7 @@ interface FailureInputs {
 
 function failureOf(service: Service, situation: FailureInputs): ServiceFailure | undefined {
   const { live, failed, isDone, isPaused, before } = situation
-  const last = newest(failed)
+  const last = lastUpdatedTask(failed)
   const lastText = last === undefined ? '' : describeTaskEnd(service, last, failed.length)
   const taskRef = last?.ID === undefined ? {} : { taskId: last.ID }
   const { State: state = '', Message: message } = service.UpdateStatus ?? {}
@@ -290,7 +290,7 @@ export function hasFailed(service: Service, task: Task): boolean {
   return state === 'failed' || state === 'rejected' || (state === 'complete' && !isMeantToEnd(service))
 }
 
-export function newest(tasks: readonly Task[]): Task | undefined {
+export function lastUpdatedTask(tasks: readonly Task[]): Task | undefined {
   return tasks.toSorted((a, b) => timeOf(a).localeCompare(timeOf(b))).at(-1)
 }
 

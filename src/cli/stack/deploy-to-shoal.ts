@@ -48,12 +48,12 @@ export async function deployRequest(
     !options.skipsBackup &&
     (await announceBackup(context, name, request, () => planRequest(context, name, request, options)))
   const backupId = backsUp ? await backUpStack(context, name) : undefined
-  const isWatched = options.wait || options.rollbackOnFailure
-  const before = isWatched ? await stackServices(context, name) : []
+  const shouldWait = options.wait || options.rollbackOnFailure
+  const before = shouldWait ? await stackServices(context, name) : []
   const onFailure = options.rollbackOnFailure ? 'rollback-or-remove' : undefined
   const deployed = await sendRequest(context, name, request, { ...options, onFailure })
   printChanges(context, deployed)
-  if (!isWatched) return
+  if (!shouldWait) return
   const deployment = { stack: name, revision: deployed.Revision, services: serviceNames(deployed), before }
   await awaitDeployment(context, { ...deployment, isRestart: !deployed.HasChanges }, { ...options, onFailure }).catch(
     (error: unknown) => {

@@ -1,7 +1,7 @@
 import { parseReference, withTag } from '../../api/engine/image-reference.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { IMAGE_POLICY_LABEL, updatedRangeIn } from '../../api/swarm/labels/image-policy.ts'
+import { IMAGE_POLICY_LABEL, autoUpdateRangeIn } from '../../api/swarm/labels/image-policy.ts'
 import { orReason } from '../../api/swarm/labels/label-values.ts'
 import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
 import type { ConvertedStack } from '../../compose/convert/convert-stack.ts'
@@ -109,6 +109,6 @@ export async function hasImageDrifted(wanted: ServiceSpec, service: Service | un
   if (asked.tag === running.tag)
     return asked.digest !== undefined && asked.digest !== running.digest && !hasAutoUpdate(wanted.Labels)
   // The range of versions that the service's automatic image updates may choose from.
-  const range = updatedRangeIn(wanted.Labels ?? {})
+  const range = autoUpdateRangeIn(wanted.Labels ?? {})
   return range === undefined || !(await import('../../api/swarm/labels/version-range.ts')).isInRange(running.tag, range)
 }

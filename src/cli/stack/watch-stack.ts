@@ -96,7 +96,7 @@ export async function watchStack(
     const isRollingOut = (name: string): boolean =>
       outcome?.State === 'running' ||
       allStackServices.some(({ Spec, Rollout }) => Spec?.Name === name && Rollout?.State === 'running')
-    const isDone = all.every(isDoneOrPaused)
+    const isDone = all.every(isDoneOrHeld)
     const unproven = services.filter(
       service => !isKnownStable(service, deployment, { tasks, all, nowMs: clock.nowMs() }),
     )
@@ -126,7 +126,7 @@ export async function watchStack(
     }
     const isBusy = all.some(({ note }) => isWaitForMonitor(note)) || runningJobs(allStackServices, tasks).length > 0
     const stalledMs = stall.check(tasks, isBusy, nowMs)
-    const pendingService = all.find(service => !isDoneOrPaused(service))
+    const pendingService = all.find(service => !isDoneOrHeld(service))
     if (pendingService !== undefined && stalledMs > stallTimeoutMs([...services, ...deployment.before])) {
       const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}; ${pendingService.note}`
       const error =
@@ -216,7 +216,7 @@ async function storedFailure(
 }
 
 /** An update is held if it is paused on request (`isPaused`) and its new tasks are all running. */
-function isDoneOrPaused({ isDone, isHeld }: ServiceProgress): boolean {
+function isDoneOrHeld({ isDone, isHeld }: ServiceProgress): boolean {
   return isDone || isHeld === true
 }
 
@@ -294,7 +294,7 @@ function withFailedJobs(
   tasks: readonly Task[],
 ): readonly ServiceProgress[] {
   const byName = new Map(all.map(progress => [progress.name, progress]))
-  const unfinished = all.filter(progress => !isDoneOrPaused(progress)).map(({ name }) => name)
+  const unfinished = all.filter(progress => !isDoneOrHeld(progress)).map(({ name }) => name)
   for (const job of jobsRequiredBy(services, unfinished)) {
     const name = job.Spec?.Name ?? ''
     const progress = byName.get(name) ?? { name, done: 0, wanted: 1, note: '', isDone: false }

@@ -8,7 +8,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 
 const POLL_MS = 300
 /** How long after its start a server that already listens on one port may take to open the others. */
-const OTHER_PORTS_MS = 30_000
+const OTHER_PORTS_TIMEOUT_MS = 30_000
 
 /** A service's routed or published container ports that accept no connections. */
 export interface ClosedPorts {
@@ -50,7 +50,8 @@ async function awaitService(
     if (Sockets === undefined) return true
     const isFirstFault = closed.fault === undefined
     closed = findClosedPorts(name, targets, Sockets)
-    if (closed.fault === undefined || RunningMs >= (Sockets.length > 0 ? OTHER_PORTS_MS : listenTimeoutMs)) return true
+    if (closed.fault === undefined || RunningMs >= (Sockets.length > 0 ? OTHER_PORTS_TIMEOUT_MS : listenTimeoutMs))
+      return true
     if (isFirstFault) printError(context, `Waiting, since ${closed.fault}`)
     return false
   }

@@ -40,9 +40,9 @@ export class UnconfirmedRisksError extends ShoalError {
 }
 
 /** The names of the stack's services that the request does not have. */
-export function orphansOf(request: StackRequest, running: readonly Service[]): readonly string[] {
+export function orphansOf(request: StackRequest, deployed: readonly Service[]): readonly string[] {
   const wanted = new Set((request.Services ?? []).map(({ Name = '' }) => Name.toLowerCase()))
-  return running.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
+  return deployed.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
 }
 
 /**
@@ -52,11 +52,11 @@ export function orphansOf(request: StackRequest, running: readonly Service[]): r
 export function foreignStackRisks(
   stack: string,
   request: StackRequest,
-  running: readonly Service[],
+  deployed: readonly Service[],
   unselected: readonly string[],
 ): readonly Risk[] {
-  const foreignServices = orphansOf(request, running).filter(name => !unselected.includes(name))
-  if (running.length === 0 || foreignServices.length < running.length) return []
+  const foreignServices = orphansOf(request, deployed).filter(name => !unselected.includes(name))
+  if (deployed.length === 0 || foreignServices.length < deployed.length) return []
   return [
     { kind: 'foreign', text: `the stack ${stack} has none of these services: it may be another project's (see -p)` },
   ]
@@ -67,16 +67,16 @@ export async function risksOf(
   context: CliContext,
   plan: StackPlan,
   request: StackRequest,
-  running: readonly Service[],
+  deployed: readonly Service[],
 ): Promise<readonly Risk[]> {
   const serviceWarnings = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
-    const service = running.find(({ Spec }) => Spec?.Name === change.Name)
+    const service = deployed.find(({ Spec }) => Spec?.Name === change.Name)
     if (service === undefined || change.Action === 'none') return []
     const wanted =
-      request.Services?.find(({ Name }) => Name === change.Name) ?? findRenamedService(service, request, running)
+      request.Services?.find(({ Name }) => Name === change.Name) ?? findRenamedService(service, request, deployed)
     const lost = (change.Restarts ?? 0) > 0 ? await anonymousVolumes(context, service) : []
     return [
-      ...detachedMounts(change, service.Spec, wanted),
+      ...detachedMountWarnings(change, service.Spec, wanted),
       ...changedDriverOptions(service.Spec, wanted),
       ...unpinnedHostPaths(service.Spec, wanted),
       ...lost.map(
@@ -87,7 +87,7 @@ export async function risksOf(
     ]
   })
   return [
-    ...(await interruptedServices(context, plan, running)).map((name): Risk => ({
+    ...(await interruptedServices(context, plan, deployed)).map((name): Risk => ({
       kind: 'interruption',
       text: `${name} is still initialising its data, which a stop may leave incomplete`,
     })),
@@ -96,10 +96,10 @@ export async function risksOf(
 }
 
 /** Finds services that the file would downgrade after an automatic or manual update to a newer image. */
-export async function downgradesOf({ Services }: StackRequest, running: readonly Service[]): Promise<readonly Risk[]> {
+export async function downgradesOf({ Services }: StackRequest, deployed: readonly Service[]): Promise<readonly Risk[]> {
   const risks: Risk[] = []
   for (const wanted of Services ?? []) {
-    const service = running.find(({ Spec }) => Spec?.Name === wanted.Name)
+    const service = deployed.find(({ Spec }) => Spec?.Name === wanted.Name)
     const lastFileImage = service?.Spec?.Labels?.[STACK_IMAGE_LABEL]
     const [from, to] = [imageIn(service?.Spec).tag, imageIn(wanted).tag]
     if (lastFileImage === undefined || from === parseImage(lastFileImage).tag || !isNewerTag(from, to)) continue
@@ -117,10 +117,10 @@ export async function downgradesOf({ Services }: StackRequest, running: readonly
 function findRenamedService(
   { Spec }: Service,
   request: StackRequest,
-  running: readonly Service[],
+  deployed: readonly Service[],
 ): ServiceSpec | undefined {
-  const countLostMounts = (spec: ServiceSpec): number => detachedMounts({ Name: '' }, Spec, spec).length
-  return request.Services?.filter(spec => !running.some(each => each.Spec?.Name === spec.Name)).sort(
+  const countLostMounts = (spec: ServiceSpec): number => detachedMountWarnings({ Name: '' }, Spec, spec).length
+  return request.Services?.filter(spec => !deployed.some(each => each.Spec?.Name === spec.Name)).sort(
     (a, b) => countLostMounts(a) - countLostMounts(b),
   )[0]
 }
@@ -165,7 +165,7 @@ export function isInteractive({ stdin, stdout }: CliContext): boolean {
   return stdout.isTTY === true && stdin.isTTY === true
 }
 
-function detachedMounts(
+function detachedMountWarnings(
   { Name, Volumes = [] }: Pick<StackChange, 'Name' | 'Volumes'>,
   before: Service['Spec'],
   after: ServiceSpec | undefined,
@@ -188,7 +188,7 @@ function detachedMounts(
     : Volumes.filter(line => hasText(line, 'volumeLeftBehind')).map(line => `${Name}: ${line}`)
 }
 
-export function writtenHostPaths(spec: Service['Spec']): readonly string[] {
+export function writableHostPaths(spec: Service['Spec']): readonly string[] {
   return mountsOf(spec).flatMap(({ Type, Source: source = '', ReadOnly }) =>
     isHostData({ type: Type ?? 'bind', source, read_only: ReadOnly === true }) ? source : [],
   )
@@ -199,8 +199,8 @@ function unpinnedHostPaths(before: Service['Spec'], after: ServiceSpec | undefin
   const [was, is] = [before, after].map(spec => pinnedHosts(spec?.TaskTemplate?.Placement?.Constraints)[0])
   if (was === undefined || was === is) return []
   const remedy = `add the constraint node.hostname==${was}`
-  return writtenHostPaths(before)
-    .filter(path => writtenHostPaths(after).includes(path))
+  return writableHostPaths(before)
+    .filter(path => writableHostPaths(after).includes(path))
     .map(path => `${before?.Name} may leave node ${was}, which has its files in ${path}: ${remedy}`)
 }
 
@@ -331,12 +331,12 @@ export function lostVariableRisks(
 export function missingEnvFileRisks(
   { Services }: StackRequest,
   missing: ReadonlyMap<string, string>,
-  running: readonly Service[],
+  deployed: readonly Service[],
 ): Risk[] {
   return (Services ?? []).flatMap(wanted => {
     const file = missing.get(wanted.Name ?? '')
     const [before, after] = [
-      variablesOf(running.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec),
+      variablesOf(deployed.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec),
       variablesOf(wanted),
     ]
     const lost = [...before].flatMap(([name, value]) => (value && !after.has(name) ? name : []))
@@ -349,9 +349,9 @@ export function missingEnvFileRisks(
 }
 
 /** Reports new `environment: [NAME]` entries without a value. A followed stack has no shell to take one from. */
-export function unsetVariableRisks({ Services }: StackRequest, running: readonly Service[]): Risk[] {
+export function unsetVariableRisks({ Services }: StackRequest, deployed: readonly Service[]): Risk[] {
   return (Services ?? []).flatMap(wanted => {
-    const before = variablesOf(running.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec)
+    const before = variablesOf(deployed.find(({ Spec }) => Spec?.Name === wanted.Name)?.Spec)
     const unset = [...variablesOf(wanted)].flatMap(([name, value]) =>
       value === undefined && !before.has(name) ? name : [],
     )
@@ -367,9 +367,9 @@ export function unsetVariableRisks({ Services }: StackRequest, running: readonly
 async function interruptedServices(
   context: CliContext,
   plan: StackPlan,
-  running: readonly Service[],
+  deployed: readonly Service[],
 ): Promise<readonly string[]> {
-  const stopped = running.filter(
+  const stopped = deployed.filter(
     ({ Spec }) =>
       mountsOf(Spec).length > 0 && plan.Changes.some(({ Name, Restarts }) => Name === Spec?.Name && Restarts),
   )

@@ -3,7 +3,7 @@ import { text, toggle, unsupported } from '../command/flag.ts'
 
 const IGNORED_OUTPUT_HELP = 'Accepted as by Compose: the output is plain'
 
-export const OUTPUT_SWITCH = toggle(IGNORED_OUTPUT_HELP, { isHidden: true })
+export const IGNORED_OUTPUT_FLAG = toggle(IGNORED_OUTPUT_HELP, { isHidden: true })
 
 export const COMPOSE_FLAGS = {
   ...unsupported({

@@ -40,8 +40,8 @@ export interface Cluster extends Disposable {
 export async function openCluster(baseContext: CliContext): Promise<Cluster> {
   const isLocalDaemonCandidate =
     candidateClusters(baseContext).length > 0 && (await mayHaveUnknownCluster(baseContext, DEFAULT_HOST))
-  const unselected = onlyCluster(baseContext, () => isLocalDaemonCandidate)
-  const connection = { ...baseContext.connection, ...(unselected !== undefined && { context: unselected }) }
+  const implicitContext = onlyCluster(baseContext, () => isLocalDaemonCandidate)
+  const connection = { ...baseContext.connection, ...(implicitContext !== undefined && { context: implicitContext }) }
   const settings = { environment: baseContext.environment, connection }
   const login = await shareLogin(await resolveEndpoint(settings))
   const api = new ApiClient(login.endpoint, text => printError(baseContext, `WARNING: ${text}`))
@@ -50,7 +50,7 @@ export async function openCluster(baseContext: CliContext): Promise<Cluster> {
     ...login,
     context: changedContext(baseContext, { api: () => api, connection }),
     title: name === DEFAULT_CONTEXT ? address : `${name} (${address})`,
-    implicitContext: unselected,
+    implicitContext,
   }
 }
 

@@ -57,8 +57,8 @@ export function withHostNames(
         ? own
         : previousHosts.split(',').map(readHost)
     if (hosts.length === 0 || hosts.some(({ host }) => host === NO_HOST)) return service
-    if (hostLabelOf(service) !== undefined)
-      throw badUsage(`--host: ${name} has its host name in the label ${hostLabelOf(service)}; change it there`)
+    if (routeHostLabelKey(service) !== undefined)
+      throw badUsage(`--host: ${name} has its host name in the label ${routeHostLabelKey(service)}; change it there`)
     const port = hosts.findLast(host => host.port !== undefined)?.port
     const label = hosts.map(({ host }) => (port === undefined ? host : `${host}:${port}`)).join(',')
     return {
@@ -73,11 +73,11 @@ function hasHostName(service: ServiceModel): boolean {
   return (
     service[HTTP_KEY]?.host !== undefined ||
     service[HTTP_KEY]?.routes !== undefined ||
-    hostLabelOf(service) !== undefined
+    routeHostLabelKey(service) !== undefined
   )
 }
 
-function hostLabelOf({ deploy }: ServiceModel): string | undefined {
+function routeHostLabelKey({ deploy }: ServiceModel): string | undefined {
   return Object.keys(deploy?.labels ?? {}).find(name => /^shoal\.http(\..*host)?$/.test(name))
 }
 

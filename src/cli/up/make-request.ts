@@ -26,7 +26,7 @@ import { pinRequest, type PinOptions } from '../stack/pin-request.ts'
 import { storeProject } from '../stack/project.ts'
 import { nameInFile } from '../stack/stack-services.ts'
 import { tasksOf } from '../stack/watch-stack.ts'
-import { anonymousVolumes, writtenHostPaths } from './check-plan.ts'
+import { anonymousVolumes, writableHostPaths } from './check-plan.ts'
 
 export interface RequestOptions extends ClusterBuildOptions, Pick<PinOptions, 'pulled'> {
   readonly withRegistryAuth: boolean
@@ -173,7 +173,10 @@ async function readImageVolumes(
     )
     // The Compose label means that `shoal up` deployed the service, and looked up the VOLUME paths then.
     const wasImageInspected = image === deployed && before?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined
-    if (wasImageInspected && targetsOf(before).every(path => kept.includes(path) || targetsOf(spec).includes(path)))
+    if (
+      wasImageInspected &&
+      mountTargetsOf(before).every(path => kept.includes(path) || mountTargetsOf(spec).includes(path))
+    )
       return kept
     if (!lookupsByImage.has(image)) lookupsByImage.set(image, fetchImageVolumes(image))
     return (await lookupsByImage.get(image)) ?? kept
@@ -185,7 +188,7 @@ async function readImageVolumes(
   return new Map((await Promise.all(found)).filter(([, paths]) => paths.length > 0))
 }
 
-function targetsOf(spec: ServiceSpec | undefined | null): readonly string[] {
+function mountTargetsOf(spec: ServiceSpec | undefined | null): readonly string[] {
   return (spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(({ Target = '' }) => Target)
 }
 
@@ -263,12 +266,12 @@ async function readHostNodes(
     ]
   }
   const running = new Map(services.map(service => [nameInFile(stack, service), nodesOf(service)]))
-  const writers = services.filter(({ Spec }) => writtenHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))
+  const writers = services.filter(({ Spec }) => writableHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))
   const written = services.flatMap(service => {
     const [node, ...others] = nodesOf(service)
     return node === undefined || others.length > 0
       ? []
-      : writtenHostPaths(service.Spec).map(path => [path, node] as const)
+      : writableHostPaths(service.Spec).map(path => [path, node] as const)
   })
   const paths = new Map([...Object.entries(removed.PathNodes), ...written])
   return first === undefined ? undefined : { running, writers: new Set(writers), paths, first }

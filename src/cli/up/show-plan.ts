@@ -104,20 +104,22 @@ function lostHostLines(spec: Spec, { Services }: StackRequest): readonly string[
 
 /** Warns of downtime while the only task of a service with routes, ports or writable volumes is replaced. */
 function downtimeLines(spec: Spec, { Services }: StackRequest): readonly string[] {
-  const writtenBy = (each: Spec): readonly string[] =>
+  const writableVolumesOf = (each: Spec): readonly string[] =>
     (each?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source, ReadOnly }) =>
       Type === 'volume' && Source && !ReadOnly ? Source : [],
     )
   const [hasRoutes, hasPorts, written] = [
     Object.keys(spec?.Labels ?? {}).some(label => ROUTE_LABEL.test(label)),
     portsOf(spec) !== '',
-    writtenBy(spec),
+    writableVolumesOf(spec),
   ]
   const isReplaced = spec?.Mode?.Replicated != null && spec.Mode.Replicated.Replicas !== 0
   if (!isReplaced || spec.UpdateConfig?.Order === 'start-first' || !(hasRoutes || hasPorts || written.length > 0))
     return []
   const heldRequestsNote = hasRoutes ? `; requests to its host names wait for up to ${HOLD_MS / 1000} s` : ''
-  const shared = written.filter(name => Services?.some(other => other !== spec && writtenBy(other).includes(name)))
+  const shared = written.filter(name =>
+    Services?.some(other => other !== spec && writableVolumesOf(other).includes(name)),
+  )
   const suggestsReadOnlyMount = (hasRoutes || hasPorts) && shared.length > 0 && shared.length === written.length
   return [
     `    is unavailable from the stop of its task until the new one is ready${heldRequestsNote}`,

@@ -37,7 +37,7 @@ import { requireStackApi, stackServices } from '../stack/stack-services.ts'
 import { authorityLabels, HTTP_FLAGS } from '../swarm/http-settings.ts'
 import { awaitAddresses } from './await-addresses.ts'
 import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './check-plan.ts'
-import { COMPOSE_FLAGS, OUTPUT_SWITCH, TIMEOUT_FLAG } from './compose-flags.ts'
+import { COMPOSE_FLAGS, IGNORED_OUTPUT_FLAG, TIMEOUT_FLAG } from './compose-flags.ts'
 import { unsupportedWarnings } from './compose-settings.ts'
 import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
 import {
@@ -80,7 +80,7 @@ export const UP_FLAGS = {
     'renew-anon-volumes/V': 'leave it out, or first delete the data with shoal compose down --volumes SERVICE',
     'watch/w': 'run shoal up after a change, or let shoal stack follow deploy each commit',
   }),
-  ...{ 'no-color': OUTPUT_SWITCH, 'no-log-prefix': OUTPUT_SWITCH, 'quiet-pull': OUTPUT_SWITCH },
+  ...{ 'no-color': IGNORED_OUTPUT_FLAG, 'no-log-prefix': IGNORED_OUTPUT_FLAG, 'quiet-pull': IGNORED_OUTPUT_FLAG },
   'acme-directory': HTTP_FLAGS['acme-directory'],
   build: toggle('Accepted as by Compose: what has changed is always built', { isHidden: true, initial: true }),
   'compose-file': texts('The same as --file', { short: 'c', isHidden: true }),

@@ -111,7 +111,7 @@ function namedVolume(
   const definition = definitionOf(scope, service, at, source)
   const mountOptions = { NoCopy: volume?.nocopy, Subpath: volume?.subpath }
   const labels = scope.isShoal ? volume?.labels : undefined
-  const isLocal = definition.driver === undefined && definition.driver_opts === undefined
+  const hasNoDriverConfig = definition.driver === undefined && definition.driver_opts === undefined
   return {
     Source: nameOf(scope, source, definition),
     VolumeOptions:
@@ -120,7 +120,7 @@ function namedVolume(
         : {
             ...mountOptions,
             Labels: withNamespace(scope, { ...definition.labels, ...labels }),
-            DriverConfig: isLocal ? undefined : { Name: definition.driver, Options: definition.driver_opts },
+            DriverConfig: hasNoDriverConfig ? undefined : { Name: definition.driver, Options: definition.driver_opts },
           },
   }
 }

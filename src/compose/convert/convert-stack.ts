@@ -36,7 +36,7 @@ export function convertStack(scope: Scope): ConvertedStack {
       ...(volumes !== undefined && { Volumes: volumes }),
       Services: Object.entries(model.services).map(([name, service]) => convertService(scope, name, service)),
     },
-    resolveImage: isShoal ? resolveImage(scope) : {},
+    resolveImage: isShoal ? resolveImageModes(scope) : {},
     warnings: [
       ...ignoredKeys.flatMap(found => warningOf(model, found)),
       ...clusterVolumeWarnings(scope),
@@ -53,7 +53,7 @@ const PULL_POLICIES: Readonly<Record<string, ResolveImage>> = {
   never: 'never',
 }
 
-function resolveImage({ stack, model }: Scope): ConvertedStack['resolveImage'] {
+function resolveImageModes({ stack, model }: Scope): ConvertedStack['resolveImage'] {
   return Object.fromEntries(
     Object.entries(model.services).flatMap(([name, { pull_policy: policy = '' }]) => {
       const resolve = PULL_POLICIES[policy]

@@ -29,8 +29,9 @@ export async function pinImage(
   const digest = found?.Descriptor?.digest ?? ''
   // If the registry has no result, keep the running digest. Without it the service would restart, perhaps with an older
   // image that a node has under the tag.
-  const isPinned = [`${image}@`, `${image}:latest@`].some(name => running?.startsWith(name)) || running === image
-  if (digest === '') return { ...(isPinned ? kept : { spec }), unknown: image }
+  const runsRequestedImage =
+    [`${image}@`, `${image}:latest@`].some(name => running?.startsWith(name)) || running === image
+  if (digest === '') return { ...(runsRequestedImage ? kept : { spec }), unknown: image }
   // Ignores ARM variants, whose names vary too much to compare.
   const platforms = (found?.Platforms ?? []).map(({ architecture = '', os = '' }) => ({
     Architecture: architecture.toLowerCase() === 'arm' ? '' : architecture,

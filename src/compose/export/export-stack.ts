@@ -128,7 +128,7 @@ function exportContainer(container: ContainerSpec): ServiceModel | undefined {
 
 function exportFiles(scope: ExportScope, container: ContainerSpec): ServiceModel | undefined {
   const config = (name = ''): string => scope.configs.add(name, { external: true })
-  const forRuntime = container.Configs?.find(({ File }) => !File)
+  const credentialSpecConfig = container.Configs?.find(({ File }) => !File)
   const credentials = container.Privileges?.CredentialSpec
   return omitEmpty<ServiceModel>({
     volumes: container.Mounts?.map(mount => exportMount(scope, mount)),
@@ -137,7 +137,7 @@ function exportFiles(scope: ExportScope, container: ContainerSpec): ServiceModel
     ),
     configs: container.Configs?.flatMap(({ ConfigName, File }) => (File ? referenceOf(config(ConfigName), File) : [])),
     credential_spec: omitEmpty<NonNullable<ServiceModel['credential_spec']>>({
-      config: forRuntime === undefined ? undefined : config(forRuntime.ConfigName),
+      config: credentialSpecConfig === undefined ? undefined : config(credentialSpecConfig.ConfigName),
       file: credentials?.File,
       registry: credentials?.Registry,
     }),

@@ -63,11 +63,11 @@ export function serviceEnvironment(
     }
   }
   for (const [name, value] of Object.entries(service.environment ?? {})) members.set(name, value)
-  const needsHostValue = (value: string | null): boolean => value === null || (dialect === 'stack' && value === '')
+  const needsClientValue = (value: string | null): boolean => value === null || (dialect === 'stack' && value === '')
   return Object.fromEntries(
     [...members].map(([name, value]) => [
       name,
-      needsHostValue(value) ? (sources.budget.spendOnVariable(clientEnv[name]) ?? value) : value,
+      needsClientValue(value) ? (sources.budget.spendOnVariable(clientEnv[name]) ?? value) : value,
     ]),
   )
 }

@@ -30,11 +30,11 @@ export function extendServices(
   if (scope.dialect === 'stack' || read.services === undefined) return read
   const resolver = new ExtendsResolver(scope, context, new Map())
   const services = Object.keys(read.services).map(name => [name, resolver.extended(name, read, earlier, [])] as const)
-  const named: Named<ServiceSource> = scope.places.keep(
+  const named: Named<ServiceSource> = scope.places.withPositions(
     Object.fromEntries(services.filter((entry): entry is [string, ServiceSource] => entry[1] !== undefined)),
     scope.places.of(read.services),
   )
-  return scope.places.keep({ ...read, services: named }, scope.places.of(read))
+  return scope.places.withPositions({ ...read, services: named }, scope.places.of(read))
 }
 
 class ExtendsResolver {
@@ -56,7 +56,7 @@ class ExtendsResolver {
     const path = ['services', name, 'extends']
     const place = places.find(read, path)
     const { extends: base, ...ownKeys } = service
-    const withoutExtends = places.keep(ownKeys, places.of(service))
+    const withoutExtends = places.withPositions(ownKeys, places.of(service))
     const here = `${this.#context.path} ${name}`
     if (trail.includes(here)) {
       faults.add(place, path, 'the service extends itself')

@@ -29,10 +29,10 @@ export function finishContents<T extends SecretModel | ConfigModel>(
       if (!('content' in object)) scope.budget.spendOn(data, kind, scope.places.find(objects, [name]))
       return [
         name,
-        data === undefined ? object : scope.places.keep({ ...object, ...content }, scope.places.of(object)),
+        data === undefined ? object : scope.places.withPositions({ ...object, ...content }, scope.places.of(object)),
       ] as const
     })
-  return scope.places.keep(Object.fromEntries(finished), scope.places.of(objects))
+  return scope.places.withPositions(Object.fromEntries(finished), scope.places.of(objects))
 }
 
 function contentOf(
@@ -42,16 +42,20 @@ function contentOf(
   object: SecretModel & Pick<ConfigModel, 'content'>,
   clientEnv: Environment,
 ): Uint8Array | undefined {
-  const [hasExternalSource, command] = [object.external === true || object.driver !== undefined, object['x-command']]
+  const [isExternalOrFromDriver, command] = [
+    object.external === true || object.driver !== undefined,
+    object['x-command'],
+  ]
   const place = scope.places.find(source, path)
   const fault = (message: string): undefined => {
     scope.faults.add(place, path, message)
     return undefined
   }
-  if (object['x-sops'] === true && (hasExternalSource || command !== undefined))
+  if (object['x-sops'] === true && (isExternalOrFromDriver || command !== undefined))
     return fault('x-sops decrypts the data of a file or a variable, not that of the cluster, a driver or a command')
-  if (hasExternalSource && command === undefined) return undefined
-  if (hasExternalSource) return fault('x-command cannot give the data of a secret that is external or has a driver')
+  if (isExternalOrFromDriver && command === undefined) return undefined
+  if (isExternalOrFromDriver)
+    return fault('x-command cannot give the data of a secret that is external or has a driver')
   if (command !== undefined) return (command[0] ?? '') === '' ? fault('x-command names no program') : undefined
   if (object.content === undefined && object.environment === undefined && (object.file ?? '') === '')
     return fault('it needs a file, or "external: true" when the cluster has it already')

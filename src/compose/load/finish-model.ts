@@ -47,7 +47,7 @@ export function finishServices(
   if (active.length > SERVICES_MAX)
     throw tooLarge(`the stack has more than ${SERVICES_MAX} services`, scope.places.find(source, ['services']))
   const finished = active.map(([name, service]) => [name, finishService(scope, name, service, clientEnv)] as const)
-  const result = scope.places.keep(Object.fromEntries(finished), scope.places.of(services))
+  const result = scope.places.withPositions(Object.fromEntries(finished), scope.places.of(services))
   for (const name of Object.keys(result)) checkReferences(scope, source, result, name)
   for (const name of Object.keys(result)) spendOnReferences(scope, source, result, name)
   for (const name of Object.keys(result)) checkHttpLabels(scope, result, name)
@@ -91,7 +91,7 @@ function checkDependencyCycles(scope: LoadScope, services: Named<ServiceModel>):
 function finishService(scope: LoadScope, name: string, service: ServiceSource, clientEnv: Environment): ServiceModel {
   const { env_file: _, profiles: __, extends: ___, label_file, ...rest } = service
   const { places, files, faults, budget, decrypted } = scope
-  const notes = places.of(service)
+  const keyPositions = places.of(service)
   const environment = serviceEnvironment(withPreviewEnvFiles(scope, name, service), clientEnv, scope.dialect, scope)
   for (const { path, required } of service.env_file ?? [])
     if (required === false && !files.exists(path))
@@ -111,16 +111,16 @@ function finishService(scope: LoadScope, name: string, service: ServiceSource, c
   const labels = fileLabels.length === 0 ? rest.labels : { ...Object.fromEntries(fileLabels), ...rest.labels }
   const implied = scope.dialect === 'stack' ? {} : impliedDependencies(service)
   const dependencies = Object.keys(implied).length === 0 ? rest.depends_on : { ...implied, ...rest.depends_on }
-  return places.keep(
+  return places.withPositions(
     {
       ...rest,
       ...(dependencies === undefined
         ? {}
-        : { depends_on: places.keep(dependencies, places.of(rest.depends_on ?? {})) }),
+        : { depends_on: places.withPositions(dependencies, places.of(rest.depends_on ?? {})) }),
       ...(labels === undefined ? {} : { labels }),
       ...(environment === undefined ? {} : { environment }),
     },
-    notes,
+    keyPositions,
   )
 }
 

@@ -7,7 +7,7 @@ import { documentsOf, readFile, type FileContext, type LoadScope } from './read-
 
 /** Merges files in order, including those from `include` and `extends`. */
 export function loadFiles(scope: LoadScope, paths: readonly string[], context: FileContext): FileSource {
-  let merged: FileSource = scope.places.keep({}, new Map())
+  let merged: FileSource = scope.places.withPositions({}, new Map())
   for (const path of paths) {
     const honorsMergeTags = scope.dialect === 'compose' || paths.length > 1
     for (const [index, tree] of documentsOf(scope, path).entries()) {
@@ -28,7 +28,7 @@ function merge(scope: LoadScope, earlier: FileSource, later: FileSource): FileSo
 
 /** Merges the included files, which the including file overrides. */
 function includedIn(scope: LoadScope, read: FileSource, path: string, context: FileContext): FileSource {
-  let merged: FileSource = scope.places.keep({}, new Map())
+  let merged: FileSource = scope.places.withPositions({}, new Map())
   if (scope.dialect === 'stack') return merged
   for (const [index, include] of (read.include ?? []).entries()) {
     const keyPath = ['include', index]

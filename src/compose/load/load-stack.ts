@@ -123,8 +123,8 @@ class Attempt {
   load(): StackModel {
     const folder = projectFolder(this.#options)
     const found = this.#dotEnv(folder)
-    const locked = found === undefined ? undefined : lockedEnv(found, this.#sources(new Faults()))
-    const dotEnv = locked === undefined ? found : undefined
+    const undecryptable = found === undefined ? undefined : undecryptableEnv(found, this.#sources(new Faults()))
+    const dotEnv = undecryptable === undefined ? found : undefined
     const environment = this.#environment(dotEnv)
     const dotEnvVariables = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#sources(new Faults()))
     const scope = this.#scope(environment, dotEnvVariables)
@@ -142,11 +142,12 @@ class Attempt {
       configs: finishContents<ConfigModel>(scope, source, 'configs', environment),
       models: source.models ?? {},
     }
-    if (locked?.isNeededFor(this.#needsDotEnvValue(root.services)) === true) this.faults.addLine(locked.message)
+    if (undecryptable?.isNeededFor(this.#needsDotEnvValue(root.services)) === true)
+      this.faults.addLine(undecryptable.message)
     this.#reportUnsetVariables(dotEnvVariables)
-    this.#warnOfTemplate(resolve(folder, '.env'))
+    this.#suggestEnvExample(resolve(folder, '.env'))
     const { places } = scope
-    places.keep(root, places.of(source))
+    places.withPositions(root, places.of(source))
     const { paths } = this.#decrypted
     const decrypted = paths.length === 0 ? {} : { decrypted: paths }
     const { warnings, unsetVariables } = this.faults
@@ -219,7 +220,7 @@ class Attempt {
     return this.#dialect === 'stack' || name === '' ? {} : { name }
   }
 
-  #warnOfTemplate(dotEnv: string): void {
+  #suggestEnvExample(dotEnv: string): void {
     const isNeeded =
       this.#options.envFiles === undefined && [...this.#unsetVariables.values()].some(each => !each.hasDefault)
     if (isNeeded && !this.#files.exists(dotEnv) && this.#files.templateOf(dotEnv) !== undefined)
@@ -237,7 +238,7 @@ class Attempt {
 }
 
 /** A `.env` that cannot be decrypted. */
-export interface LockedEnv {
+export interface UndecryptableEnv {
   readonly message: string
   /** @param lacks tests whether a variable is needed; called without a name if the file's names are unreadable */
   isNeededFor(lacks: (name?: string) => boolean): boolean
@@ -247,7 +248,7 @@ export interface LockedEnv {
  * Detects a `.env` that cannot be decrypted. The file is read implicitly, so it fails a load only if one of its values
  * is needed: `sops exec-env` may have set them all, or the file may only be meant to be sent as a secret.
  */
-function lockedEnv(path: string, { files, faults, decrypted }: EnvSources): LockedEnv | undefined {
+function undecryptableEnv(path: string, { files, faults, decrypted }: EnvSources): UndecryptableEnv | undefined {
   const text = files.text(path, faults)
   const bytes = Buffer.from(text ?? '')
   const message = decrypted.open(bytes, path)

@@ -118,7 +118,7 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, hon
       },
     })
   const filled = scope.keepsVariables ? tree : interpolateTree(tree, [], fill, fault)
-  const source = fileShape.read(filled, [], reader) ?? places.keep({}, new Map())
+  const source = fileShape.read(filled, [], reader) ?? places.withPositions({}, new Map())
   if (scope.files.isSentAsText) refuseExternalReferences(source, places)
   return source
 }

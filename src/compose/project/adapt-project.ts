@@ -5,7 +5,7 @@ import { Faults } from '../load/faults.ts'
 import type { StackModel } from '../model.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'
 import { withOverlays } from './adapt-networks.ts'
-import { keepsImageVolumes, withComposeDefaults, withKeptVolumes } from './adapt-services.ts'
+import { keepsImageVolumes, withComposeDefaults, withAnonymousVolumesNamed } from './adapt-services.ts'
 import { checkConversion, checkPortability, type ClusterFacts } from './check-project.ts'
 import { clusterKey, withClusterNames } from './cluster-names.ts'
 import { withDataVolumes, type DataFolder } from './data-folders.ts'
@@ -69,10 +69,10 @@ function applyComposeSemantics(
   const { stack, root, hostNodes, localNode } = options
   const mayChange = (name: string): boolean => options.unchanged?.has(name) !== true
   checkPortability(loaded, root, options, faults)
-  const named = withKeptVolumes(withOverlays(loaded, faults), faults)
-  const { model: kept, folders: data } =
+  const named = withAnonymousVolumesNamed(withOverlays(loaded, faults), faults)
+  const { model: withVolumes, folders: data } =
     localNode === undefined ? withDataVolumes(named, options, faults) : { model: named, folders: [] }
-  const placed = hostNodes === undefined ? kept : withHostNodes(kept, hostNodes, { faults, mayChange })
+  const placed = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
   const written = writtenSources(named, DATA_PURPOSES)
   return {
     model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack),

@@ -13,7 +13,7 @@ const DISPOSABLE = /(^|\/)((node_modules|vendor|\.?venv|\.next|\.nuxt|\.?cache|t
 const TASK_TEMPLATE = /\{\{[^{}]*(?<![\w)])\.(Service|Node|Task)\./
 
 /** Names anonymous volumes, because Compose keeps them across container replacements, but a task's are deleted. */
-export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
+export function withAnonymousVolumesNamed(model: StackModel, faults: Faults): StackModel {
   const added = new Map<string, VolumeModel>()
   const services = Object.entries(model.services).map(([name, service]) => {
     const keep = (mount: MountModel, at: number): MountModel => {
@@ -74,7 +74,7 @@ export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string,
       deploy: { ...deploy, ...(update && { update_config: update }), ...(rollback && { rollback_config: rollback }) },
     }
   })
-  return withKeptVolumes(mounting, new Faults())
+  return withAnonymousVolumesNamed(mounting, new Faults())
 }
 
 /** Whether the volumes of the service's image can be kept: one task at a time would write them. */

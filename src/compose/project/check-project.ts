@@ -6,7 +6,7 @@ import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { reporterAt, type Reporter } from './reporter.ts'
-import { isUnplaced } from './host-data.ts'
+import { isUnconstrained } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 
 const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
@@ -26,7 +26,7 @@ export function checkPortability(model: StackModel, root: string, cluster: Clust
     checkNamespaces(service, reporter)
     checkSecretReferences(service, reporter)
     if (cluster.localNode === undefined) checkPorts(service, reporter)
-    if (cluster.nodeCount > 1 && isUnplaced(service)) checkSocket(service, reporter)
+    if (cluster.nodeCount > 1 && isUnconstrained(service)) checkDockerSocket(service, reporter)
   }
   if (cluster.localNode !== undefined) return
   for (const [name, { driver_opts: { o = '', device = '' } = {} }] of Object.entries(model.volumes))
@@ -88,7 +88,7 @@ function checkPorts({ ports = [] }: ServiceModel, reporter: Reporter): void {
       )
 }
 
-function checkSocket({ volumes = [] }: ServiceModel, reporter: Reporter): void {
+function checkDockerSocket({ volumes = [] }: ServiceModel, reporter: Reporter): void {
   for (const [at, { type, source = '' }] of volumes.entries())
     if (type === 'bind' && source.endsWith('/docker.sock'))
       reporter.warn(

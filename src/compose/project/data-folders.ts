@@ -68,7 +68,7 @@ export function withDataVolumes(
       !written.some(({ source }) => source !== use.source && isWithin(source, use.source)),
   )
   const folders = outermost.map(use => {
-    const folder = folderOf(use, uses, layout)
+    const folder = dataFolderOf(use, uses, layout)
     if (folder.content !== 'none' && !isWithin(layout.root, realpathSync.native(use.source)))
       reporterAt(model, faults, ['services', use.name, 'volumes', use.at]).fault(
         [],
@@ -100,7 +100,7 @@ function isData({ mount, service, source }: RelativeMount, { folder, deployedVol
   return kind === 'file' ? !isOfPreview(service) : kind !== 'other'
 }
 
-function folderOf(
+function dataFolderOf(
   { mount, service, source }: RelativeMount,
   uses: readonly RelativeMount[],
   { folder }: ProjectLayout,

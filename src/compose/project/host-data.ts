@@ -23,7 +23,7 @@ export function isHostData({ type, source = '', relative, read_only: isReadOnly 
 }
 
 /** Whether the service is neither global nor has placement constraints. */
-export function isUnplaced({ deploy }: ServiceModel): boolean {
+export function isUnconstrained({ deploy }: ServiceModel): boolean {
   return deploy?.mode?.startsWith('global') !== true && (deploy?.placement?.constraints ?? []).length === 0
 }
 
@@ -47,7 +47,7 @@ export function withHostNodes(
     const known = [...(nodes.paths ?? [])].findLast(([path]) => mounts.some(({ source = '' }) => overlap(source, path)))
     return known === undefined ? [] : [known[1]]
   }
-  const [common = nodes.first] = [...tiedServices(model)].flatMap(
+  const [fallbackNode = nodes.first] = [...tiedServices(model)].flatMap(
     name => nodes.running.get(name) ?? nodesWithFiles(name),
   )
   return mapServices(model, (service, name) => {
@@ -58,7 +58,7 @@ export function withHostNodes(
       .flatMap(mount => writersOf(model, mount))
       .filter(each => !mayRoam(model.services[each] ?? {}))
     // Prefer a node that already has the files: first the service's own, then those of the other writers.
-    const [node = common, ...others] =
+    const [node = fallbackNode, ...others] =
       [
         ...[name, ...writers].filter(each => nodes.writers.has(each)).map(each => nodes.running.get(each) ?? []),
         ...writers.map(each => pinnedHosts(model.services[each]?.deploy?.placement?.constraints)),
@@ -82,7 +82,7 @@ export function withHostNodes(
 
 /** Whether the service is global or has constraints, but is not pinned to a named node. */
 function mayRoam(service: ServiceModel): boolean {
-  return !isUnplaced(service) && pinnedHosts(service.deploy?.placement?.constraints).length === 0
+  return !isUnconstrained(service) && pinnedHosts(service.deploy?.placement?.constraints).length === 0
 }
 
 /** The services that write the host path of a mount, a part of it, or a folder above it. */
@@ -108,7 +108,7 @@ function tiedServices({ services }: StackModel): ReadonlySet<string> {
   const all = Object.entries(services)
   const volumesOf = ({ volumes = [] }: ServiceModel): readonly string[] =>
     volumes.flatMap(({ type, source }) => (type === 'volume' && source ? source : []))
-  const tied = new Map(all.filter(([, service]) => isUnplaced(service) && service.volumes?.some(isHostData)))
+  const tied = new Map(all.filter(([, service]) => isUnconstrained(service) && service.volumes?.some(isHostData)))
   // The loop also visits the services that it adds.
   for (const tiedService of tied.values())
     for (const [name, other] of all)

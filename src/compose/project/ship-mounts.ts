@@ -79,14 +79,14 @@ export class MountShipper {
     )
     return {
       ...model,
-      placeOf: path => model.placeOf(this.#originOf(path)),
+      placeOf: path => model.placeOf(this.#originalKeyPath(path)),
       services: Object.fromEntries(services),
       configs: { ...model.configs, ...Object.fromEntries(this.#objects.configs) },
       secrets: { ...model.secrets, ...Object.fromEntries(this.#objects.secrets) },
     }
   }
 
-  #originOf(path: KeyPath): KeyPath {
+  #originalKeyPath(path: KeyPath): KeyPath {
     const [section, name = '', key, at] = path
     const isMount = section === 'services' && key === 'volumes' && typeof at === 'number'
     return isMount ? path.with(3, this.#origins.get(String(name))?.[at] ?? at) : path

@@ -66,12 +66,12 @@ async function* agentRows(agent: () => OwnAgent, clock: Clock, signal: AbortSign
   for (; ; await clock.sleep(CHANGE_BATCH_MS, signal)) {
     const { node, isConnected, error } = agent().state
     const tasks = agent().tasks()
-    const newest = new Map(tasks.toSorted(byAge).map(task => [task.serviceId, task]))
+    const newestTaskByService = new Map(tasks.toSorted(byAge).map(task => [task.serviceId, task]))
     const reason = `This node is not connected to a manager${error === '' ? '.' : `: ${error}`}`
     yield {
       reset: true,
       nodes: node === undefined ? [] : [nodeRow(node, undefined)],
-      services: [...newest.values()].map(task => serviceRow(serviceOf(task))),
+      services: [...newestTaskByService.values()].map(task => serviceRow(serviceOf(task))),
       tasks: tasks.map(task => taskRow(task, true)),
       events: newestEvents(tasks.flatMap(failureEvents)),
       stale: isConnected ? null : { sinceMs: clock.nowMs(), reason },

@@ -91,7 +91,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       answers.push(...(await examineNodes(together, ask, answer => answer.kind === 'silent' || hasLostPaths(answer))))
     }
     const answering = answers.flatMap(answer => (answer.kind === 'answer' ? [answer.of] : []))
-    const older = answers.flatMap(answer => (answer.kind === 'older' ? [nodeName(answer.node)] : []))
+    const outdatedNodeNames = answers.flatMap(answer => (answer.kind === 'older' ? [nodeName(answer.node)] : []))
     // If the re-read fails, use the earlier objects: findings matter most when the leader has just been lost.
     const later = answers.some(hasLostPaths) ? await this.#objects(signal).catch(() => objects) : objects
     const steady = { ...later, tasks: steadyTasks(objects.tasks, later.tasks) }
@@ -108,7 +108,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     return {
       Findings: worstFirst(findings),
       Notes: [
-        ...older.map(name => `${name} runs a version before Shoal 0.1.0, which cannot be examined`),
+        ...outdatedNodeNames.map(name => `${name} runs a version before Shoal 0.1.0, which cannot be examined`),
         ...(ready.length > GROUP_SIZE_MAX
           ? [`paths were tried within groups of ${GROUP_SIZE_MAX} nodes; name a network or a service to look closer`]
           : []),
@@ -201,7 +201,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       const examination =
         place?.connection === undefined
           ? await examine(request, either)
-          : await abortable(askOver(place.connection, request), either)
+          : await abortable(requestExamination(place.connection, request), either)
       if (examination === undefined) return { kind: 'older', node }
       return { kind: 'answer', of: { node, examination, aheadMs: examination.TimeMs - clock.nowMs() } }
     } catch (error) {
@@ -218,7 +218,7 @@ function hasLostPaths(answer: Answer): boolean {
 }
 
 /** @returns undefined if the node's build does not support the request */
-async function askOver(
+async function requestExamination(
   connection: Parameters<typeof forwardRequest>[0],
   request: NetworkExaminationRequest,
 ): Promise<NetworkExamination | undefined> {

@@ -157,8 +157,8 @@ export function worstFirst(findings: readonly NetworkFinding[]): readonly Networ
     const { Code, Nodes, Problem } = finding
     const key = `${Code} ${Nodes.join()} ${Code === 'path-narrow' ? Problem.replace(/\d+/, '') : Problem}`
     const known = unique.get(key)
-    const isKept = known !== undefined && known.Problem.localeCompare(Problem, 'en', { numeric: true }) < 0
-    unique.set(key, known === undefined ? finding : { ...(isKept ? known : finding), Network: '' })
+    const keepsEarlier = known !== undefined && known.Problem.localeCompare(Problem, 'en', { numeric: true }) < 0
+    unique.set(key, known === undefined ? finding : { ...(keepsEarlier ? known : finding), Network: '' })
   }
   const rank = ({ Code }: NetworkFinding): number => FAULT_CODES.indexOf(Code)
   const nodesOf = ({ Nodes }: NetworkFinding): string => Nodes.join()

@@ -17,8 +17,8 @@ export function ownFindings(examination: NetworkExamination, name: string): read
       ),
     ),
   ]
-  const closed = ClosedManagers.filter(({ Reason, IsHostUp }) => Reason === 'silent' && IsHostUp)
-  const [blocked, narrow, withoutTcp] = [hosts('all'), hosts('large'), hosts('tcp')]
+  const blockedManagers = ClosedManagers.filter(({ Reason, IsHostUp }) => Reason === 'silent' && IsHostUp)
+  const [blocked, lowMtu, withoutTcp] = [hosts('all'), hosts('large'), hosts('tcp')]
   const isExplained = Faults.some(({ Explains = [] }) => Explains.length > 0)
   const finding = (Code: NetworkFinding['Code'], Problem: string, Remedy: string): NetworkFinding => ({
     Code,
@@ -28,12 +28,12 @@ export function ownFindings(examination: NetworkExamination, name: string): read
     Remedy,
   })
   return [
-    ...(closed.length === 0
+    ...(blockedManagers.length === 0
       ? []
       : [
           finding(
             'manager-closed',
-            `it cannot connect to the managers at ${listed(closed.map(({ Address }) => Address))}`,
+            `it cannot connect to the managers at ${listed(blockedManagers.map(({ Address }) => Address))}`,
             'open their TCP port for all nodes',
           ),
         ]),
@@ -46,12 +46,12 @@ export function ownFindings(examination: NetworkExamination, name: string): read
             "open the swarm's data path port (4789/udp unless it says otherwise) between them, in both directions",
           ),
         ]),
-    ...(narrow.length === 0
+    ...(lowMtu.length === 0
       ? []
       : [
           finding(
             'path-narrow',
-            `long packets between containers here and on ${listed(narrow)} are lost`,
+            `long packets between containers here and on ${listed(lowMtu)} are lost`,
             'raise the MTU on the way; shoal network doctor on a manager says what passes',
           ),
         ]),

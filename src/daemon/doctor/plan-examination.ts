@@ -42,8 +42,8 @@ export function planExamination(
   const plans = new Map<string, ExaminedNetwork[]>(nodes.map(({ id }) => [id, []]))
   for (const network of networks) {
     const tasks = objects.tasks.filter(task => task.networks.some(({ networkId }) => networkId === network.id))
-    const body = buildSharedTable(view, network, tasks)
-    if (body.driver !== undefined) continue
+    const sharedTable = buildSharedTable(view, network, tasks)
+    if (sharedTable.driver !== undefined) continue
     const members = nodes.filter(node => addressOn(node, network.id) !== '')
     const serving = servingTasks(objects, network)
     members.forEach((node, at) =>
@@ -51,7 +51,7 @@ export function planExamination(
         ID: network.id,
         Nodes: partnersOf(members, at).map(other => withoutMask(addressOn(other, network.id))),
         Tasks: taskAddressesToProbe(serving, node.id, at),
-        Services: buildNetworkTable(body, node).services.map(({ serviceId, name, virtualIp, backends }) => ({
+        Services: buildNetworkTable(sharedTable, node).services.map(({ serviceId, name, virtualIp, backends }) => ({
           ID: serviceId,
           Name: name,
           VirtualIP: virtualIp,
@@ -104,8 +104,10 @@ export function servingTasks({ tasks }: Pick<ClusterObjects, 'tasks'>, { id }: N
  * responds at all.
  */
 function taskAddressesToProbe(tasks: readonly ServingTask[], nodeId: string, at: number): readonly string[] {
-  const shares = Math.max(Math.ceil(tasks.length / TASKS_MAX), 1)
-  return tasks.filter((task, place) => task.nodeId === nodeId || (place + at) % shares === 0).map(task => task.address)
+  const sampleStride = Math.max(Math.ceil(tasks.length / TASKS_MAX), 1)
+  return tasks
+    .filter((task, place) => task.nodeId === nodeId || (place + at) % sampleStride === 0)
+    .map(task => task.address)
 }
 
 function viewOf({ nodes, services, cluster, networks, tasks }: ClusterObjects): NetworkObjects {

@@ -91,16 +91,16 @@ export class Restic {
     const watchdog = new ResticWatchdog({ ...this.host, limits }, this.settings)
     const errors: string[] = []
     const output: Uint8Array[] = []
-    const firstFailures = new Map<string, number>()
+    const firstFailureMsByOperation = new Map<string, number>()
     let outputBytes = 0
     const onErrorLine = (line: string): void => {
       options.onErrorLine?.(line)
       if (errors.push(line) > ERROR_LINES_MAX) errors.shift()
       const operation = retriedOperation(line)
       if (operation === undefined) return
-      if (firstFailures.size > ERROR_LINES_MAX) firstFailures.clear()
-      const sinceMs = firstFailures.get(operation) ?? clock.monotonicMs()
-      firstFailures.set(operation, sinceMs)
+      if (firstFailureMsByOperation.size > ERROR_LINES_MAX) firstFailureMsByOperation.clear()
+      const sinceMs = firstFailureMsByOperation.get(operation) ?? clock.monotonicMs()
+      firstFailureMsByOperation.set(operation, sinceMs)
       if (isPermanentFailure(line, args[0] ?? '') || clock.monotonicMs() - sinceMs >= limits.retryMs)
         watchdog.stop(resticError([line], this.settings))
     }
@@ -299,7 +299,7 @@ function resticCommand(
   folders: ResticFolders,
   settings: BackupSettings,
   args: readonly string[],
-  stage: ResticWorkdirContents,
+  workdirContents: ResticWorkdirContents,
 ): ResticCommand {
   const files = {
     password: settings.passphrase,
@@ -319,10 +319,10 @@ function resticCommand(
         PREPARE_SCRIPT,
         'sh',
         folders.stage,
-        stage.isWritable === true ? 'rw' : 'ro',
+        workdirContents.isWritable === true ? 'rw' : 'ro',
         SPARSE_LIST_FILE_NAME,
       ],
-      ...[...(stage.volumes ?? [])].flat(),
+      ...[...(workdirContents.volumes ?? [])].flat(),
       ...['--', program, '--cleanup-cache', ...connectionOptions(settings), ...args],
     ],
     env: {
@@ -334,7 +334,7 @@ function resticCommand(
       TMPDIR: folders.cache,
       TZ: 'UTC',
     },
-    input: Buffer.concat([Buffer.from(`${lines.join('')}\n`), stage.sparseList ?? Buffer.alloc(0)]),
+    input: Buffer.concat([Buffer.from(`${lines.join('')}\n`), workdirContents.sparseList ?? Buffer.alloc(0)]),
   }
 }
 

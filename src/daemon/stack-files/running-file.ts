@@ -12,14 +12,14 @@ import { serviceSpecFromJson, serviceSpecToJson } from '../../http/convert/servi
 /** Fields that the cluster or the client fills in, and no file has. */
 const GENERATED_FIELDS = /\.(ForceUpdate|SecretID|ConfigID|CredentialSpec\.Config)$/
 
-export interface RunningFile {
+export interface ExportedStackFile {
   readonly text: string
   /** The specs that the text converts to, by service name. */
   readonly specs: ReadonlyMap<string | undefined, ServiceSpec>
 }
 
 /** Exports a running stack as a Compose file, then loads the file again to find what it cannot express. */
-export async function runningFile(running: RunningStack): Promise<RunningFile> {
+export async function exportRunningStack(running: RunningStack): Promise<ExportedStackFile> {
   const body = writeStack(exportStack(running))
   try {
     const { request } = convertStack({ stack: running.name, model: await loadStackText(body), isShoal: true })

@@ -13,7 +13,7 @@ import { control } from '../../http/convert/rpc-error.ts'
 import { serviceSpecToJson } from '../../http/convert/service-spec.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 import type { LoadedStackFile } from '../../http/routes/stacks.ts'
-import { runningFile } from './running-file.ts'
+import { exportRunningStack } from './running-file.ts'
 
 export interface StackFileSources {
   readonly control: Pick<ControlBackend, 'list'>
@@ -26,7 +26,7 @@ export async function exportStackFile(name: string, sources: StackFileSources): 
   const running = await runningStack(name, sources)
   if (running.services.length === 0)
     throw new ShoalError('not-found', 'no-such-stack', `nothing found in stack: ${name}`)
-  return (await runningFile(running)).text
+  return (await exportRunningStack(running)).text
 }
 
 /**
@@ -37,9 +37,9 @@ export async function readStackFile(name: string, text: string, sources: StackFi
   const model = await loadStackText(text)
   const { request, resolveImage, warnings } = convertStack({ stack: name, model, isShoal: true })
   const running = await runningStack(name, sources)
-  const exported = (await runningFile(running)).specs
+  const exported = (await exportRunningStack(running)).specs
   const unresolvedImages = new Set<string>()
-  const finish = async (edited: ServiceSpec): Promise<ServiceSpec> => {
+  const mergeAndPinImage = async (edited: ServiceSpec): Promise<ServiceSpec> => {
     const [current, before] = [running.services.find(({ Name }) => Name === edited.Name), exported.get(edited.Name)]
     const spec = current === undefined || before === undefined ? edited : keepUnedited(current, before, edited)
     const resolve = resolveImage[edited.Name ?? ''] ?? 'changed'
@@ -48,7 +48,7 @@ export async function readStackFile(name: string, text: string, sources: StackFi
     if (pinned.unknown !== undefined) unresolvedImages.add(pinned.unknown)
     return pinned.spec
   }
-  const services = await Promise.all((request.Services ?? []).map(finish))
+  const services = await Promise.all((request.Services ?? []).map(mergeAndPinImage))
   const unpinned = [...unresolvedImages].map(
     image => `${image} could not be resolved to a digest: each node pulls the tag itself`,
   )

@@ -111,7 +111,7 @@ export class Gate implements AsyncDisposable {
       const { kind, code } = error instanceof ShoalError ? error : { kind: 'unknown' as const, code: undefined }
       const status = code === 'foreign-host' ? MISDIRECTED : (STATUS[kind] ?? 502)
       if (kind === 'unauthenticated' || kind === 'permission-denied')
-        this.#report(incoming, { status, ...this.#tokenIn(incoming) })
+        this.#report(incoming, { status, ...this.#apiTokenIn(incoming) })
       if (kind === 'unauthenticated') response.setHeader('WWW-Authenticate', 'Bearer')
       // Closes the connection, so that the rest of a refused body is not read.
       response.setHeader('Connection', 'close')
@@ -136,7 +136,7 @@ export class Gate implements AsyncDisposable {
   }
 
   async #signIn(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const session = this.#deps.sessions.open(await readToken(incoming))
+    const session = this.#deps.sessions.open(await readLinkToken(incoming))
     if (session === undefined)
       throw new ShoalError('unauthenticated', 'bad-link', 'this link is used, expired or revoked: get a new one')
     this.#report(incoming, { status: 200, visitor: { name: session.Name, role: session.Role } })
@@ -172,7 +172,7 @@ export class Gate implements AsyncDisposable {
     await passPublic(incoming, response, this.#addressOf(incoming))
   }
 
-  #tokenIn({ headers }: IncomingMessage): Pick<Access, 'token'> {
+  #apiTokenIn({ headers }: IncomingMessage): Pick<Access, 'token'> {
     const token = bearerIn(headers)
     return token?.startsWith(TOKEN_PREFIX) === true ? { token: { name: this.#deps.sessions.nameOfToken?.(token) } } : {}
   }
@@ -200,7 +200,7 @@ function notSignedIn({ authorization, 'sec-fetch-site': site }: IncomingMessage[
   return new ShoalError('unauthenticated', 'not-signed-in', message)
 }
 
-async function readToken(incoming: IncomingMessage): Promise<string> {
+async function readLinkToken(incoming: IncomingMessage): Promise<string> {
   const invalid = new ShoalError('invalid-argument', 'invalid-json', 'the body must be {"Token": "…"}')
   let text = ''
   for await (const chunk of incoming.iterator({ destroyOnReturn: false })) {

@@ -51,9 +51,9 @@ export function useHasRole(role: Role): boolean {
  * Subscribes to resource usage while the view is shown: the newest sample for the keys in `latest`, and also a time
  * series for those in `history`. Call it at most once per view.
  */
-export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[], onlyRange?: LoadRange): void {
+export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[], fixedRange?: LoadRange): void {
   const { feed, range: chosen } = useDashboard()
-  const range = onlyRange ?? chosen
+  const range = fixedRange ?? chosen
   useEffect(() => {
     feed.state.range = range
     feed.subscribe({ load: { latest: [...new Set([...latest, ...history])], history, range } })

@@ -34,7 +34,7 @@ export function RollBackStack({ stack, newest, revision, onChange }: RollBackPro
   ): Promise<T> =>
     request(session, 'POST', `${stackPath(stack, 'rollback')}${query}`, { Revision: revision, ...body }) as Promise<T>
   const rollBack = async (PlanID: string): Promise<void> => {
-    await refuseDuringMigration(session, stack)
+    await refuseWhileJobRuns(session, stack)
     const { Revision } = await post<StackDeployed>('', { PlanID })
     showNotice(`rolling ${stack} back, as revision ${Revision}`)
     onChange()
@@ -121,7 +121,7 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
 }
 
 /** Throws while a job of the stack runs, because a deployment could interrupt a migration. The CLI waits instead. */
-export async function refuseDuringMigration(session: Session, stack: string): Promise<void> {
+export async function refuseWhileJobRuns(session: Session, stack: string): Promise<void> {
   const [services, tasks] = await Promise.all([
     request(session, 'GET', withStackFilter('/services', stack)),
     request(session, 'GET', withStackFilter('/tasks', stack)),

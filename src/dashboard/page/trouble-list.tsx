@@ -98,8 +98,9 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
     other => other.class === 'node-down' && other.troubles[0]?.Subject.ID === summary?.health.lostNodeId,
   )
   const explained = troubles.length > 0 ? troubles : (lostNodeGroup?.troubles ?? [])
-  const dated = explained.find(({ IsEvent }) => !IsEvent) ?? (figure === '' ? explained[0] : undefined)
-  const age = dated && `${duration(nowMs - Date.parse(dated.Since))}${dated.IsEvent ? ' ago' : ''}`
+  const troubleForAge = explained.find(({ IsEvent }) => !IsEvent) ?? (figure === '' ? explained[0] : undefined)
+  const age =
+    troubleForAge && `${duration(nowMs - Date.parse(troubleForAge.Since))}${troubleForAge.IsEvent ? ' ago' : ''}`
   const note = (
     <>
       {tag} {age}

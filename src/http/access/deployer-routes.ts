@@ -36,16 +36,16 @@ export function withDeployerRoutes(routes: readonly Route[], deps: DeployerDeps)
   const confined = new Set(clusterRoutesWith(deps).map(nameOf))
   return routes.map(route => {
     const name = nameOf(route)
-    const narrow = NARROWED[name]
-    if (!confined.has(name) && narrow === undefined) return route
-    const ofDeployer = (request: ApiRequest, scope: StackScope): ReturnType<Handler> => {
+    const restrict = RESTRICTING_WRAPPERS[name]
+    if (!confined.has(name) && restrict === undefined) return route
+    const handleForDeployer = (request: ApiRequest, scope: StackScope): ReturnType<Handler> => {
       const control = deployerControl(deps.control, scope)
-      if (narrow !== undefined) return narrow(request, route.handler, control)
+      if (restrict !== undefined) return restrict(request, route.handler, control)
       return (clusterRoutesWith({ ...deps, control }).find(each => nameOf(each) === name) as Route).handler(request)
     }
     const handler: Handler = request => {
       const scope = scopeOf(request)
-      return scope === undefined ? route.handler(request) : ofDeployer(request, scope)
+      return scope === undefined ? route.handler(request) : handleForDeployer(request, scope)
     }
     return { ...route, handler }
   })
@@ -67,7 +67,7 @@ function clusterRoutesWith({ control, clock, random }: DeployerDeps): readonly R
 }
 
 /** Routes whose ordinary answer is checked or cut down. */
-const NARROWED: Readonly<
+const RESTRICTING_WRAPPERS: Readonly<
   Record<string, (request: ApiRequest, handler: Handler, control: ControlBackend) => Promise<Reply>>
 > = {
   'GET /info': async (request, handler) => json(views.DEPLOYER_INFO(await bodyOf(await handler(request)))),

@@ -7,7 +7,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { stackChangeToJson } from './stack.ts'
 
 type Kind = 'network' | 'secret' | 'config' | 'service'
-interface Part {
+interface StackObject {
   readonly kind: Kind
   readonly name: string
   readonly spec: ObjectSpec
@@ -36,16 +36,16 @@ export function revisionDiff({ id, revisions }: Stack, from: number, to: number)
 }
 
 function changesBetween(before: StackRevision, after: StackRevision): readonly StackChangeJson[] {
-  const oldParts = partsOf(before)
-  const newParts = partsOf(after)
-  const keys = new Set([...oldParts.keys(), ...newParts.keys()])
+  const oldObjects = objectsOf(before)
+  const newObjects = objectsOf(after)
+  const keys = new Set([...oldObjects.keys(), ...newObjects.keys()])
   return [...keys].flatMap(key => {
-    const change = stackChangeToJson(changeOf(oldParts.get(key), newParts.get(key)))
+    const change = stackChangeToJson(changeOf(oldObjects.get(key), newObjects.get(key)))
     return change.Action === 'update' && change.Fields.length === 0 ? [] : [change]
   })
 }
 
-function changeOf(before: Part | undefined, after: Part | undefined): StackChange {
+function changeOf(before: StackObject | undefined, after: StackObject | undefined): StackChange {
   return make('StackChange', {
     kind: (after ?? before)?.kind,
     name: (after ?? before)?.name,
@@ -56,19 +56,19 @@ function changeOf(before: Part | undefined, after: Part | undefined): StackChang
   })
 }
 
-function partsOf({ networks, secrets, configs, services }: StackRevision): ReadonlyMap<string, Part> {
-  const part = (kind: Kind, name = '', spec: ObjectSpec, version = ''): readonly [string, Part] => [
+function objectsOf({ networks, secrets, configs, services }: StackRevision): ReadonlyMap<string, StackObject> {
+  const entry = (kind: Kind, name = '', spec: ObjectSpec, version = ''): readonly [string, StackObject] => [
     `${kind}/${name}`,
     { kind, name, spec, version },
   ]
   return new Map([
-    ...networks.map(network => part('network', network.annotations?.name, { network })),
+    ...networks.map(network => entry('network', network.annotations?.name, { network })),
     ...secrets.map(({ id, annotations }) =>
-      part('secret', annotations?.name, { secret: make('SecretSpec', { annotations }) }, id),
+      entry('secret', annotations?.name, { secret: make('SecretSpec', { annotations }) }, id),
     ),
     ...configs.map(({ id, annotations }) =>
-      part('config', annotations?.name, { config: make('ConfigSpec', { annotations }) }, id),
+      entry('config', annotations?.name, { config: make('ConfigSpec', { annotations }) }, id),
     ),
-    ...services.map(service => part('service', service.annotations?.name, { service })),
+    ...services.map(service => entry('service', service.annotations?.name, { service })),
   ])
 }

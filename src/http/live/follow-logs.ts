@@ -40,13 +40,13 @@ export async function followLogs(
     try {
       for await (const batch of backend.subscribeLogs(subscription(request, isResumed ? startMs : 0), signal)) {
         const warning = readLogBatch(batch, onLine)
-        if (warning !== '') sender.fail(warning)
+        if (warning !== '') sender.reportError(warning)
       }
     } catch (error) {
       cause = messageOf(error)
     }
     failures = clock.monotonicMs() - beganMs > STEADY_MS ? 1 : failures + 1
-    if (failures === QUIET_FAILURES + 1) sender.fail(cause)
+    if (failures === QUIET_FAILURES + 1) sender.reportError(cause)
     positions.expectRepeats()
     await clock.sleep(RETRY_MS, signal).catch(() => undefined)
   }

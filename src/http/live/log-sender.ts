@@ -38,7 +38,7 @@ export class LogSender implements Disposable {
     this.sendSoon()
   }
 
-  fail(error: string): void {
+  reportError(error: string): void {
     this.#error = error
     this.sendSoon()
   }

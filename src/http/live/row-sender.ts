@@ -7,15 +7,15 @@ export const BACKLOG_MAX = 1024 * 1024
 /** Sends the rows of nodes, services and tasks to one open dashboard page, one message at a time. */
 export class RowSender implements Watcher {
   readonly #socket: Pick<MessageSocket, 'send'>
-  readonly #whole: () => string
+  readonly #allRowsMessage: () => string
   #queue: string[] = []
   #backlog = 0
   #needsAllRows = false
   #isSending = false
 
-  constructor(socket: Pick<MessageSocket, 'send'>, whole: () => string) {
+  constructor(socket: Pick<MessageSocket, 'send'>, allRowsMessage: () => string) {
     this.#socket = socket
-    this.#whole = whole
+    this.#allRowsMessage = allRowsMessage
   }
 
   reset(): void {
@@ -49,7 +49,7 @@ export class RowSender implements Watcher {
   #next(): string | undefined {
     if (this.#needsAllRows) {
       this.#needsAllRows = false
-      return this.#whole()
+      return this.#allRowsMessage()
     }
     const message = this.#queue.shift()
     this.#backlog -= message?.length ?? 0

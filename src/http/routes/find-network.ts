@@ -3,7 +3,7 @@ import type { Network as SwarmNetwork } from '../../api/generated/objects.ts'
 import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { isPredefinedNetwork } from '../../api/swarm/predefined-networks.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { closestTo } from '../../base/find-by-reference.ts'
+import { bestMatch } from '../../base/find-by-reference.ts'
 import { isPredefined } from '../convert/predefined-network.ts'
 import type { ControlBackend } from './control-backend.ts'
 
@@ -29,7 +29,7 @@ export async function findNetwork(sources: NetworkSources, ref: string, signal: 
     sources.swarm === undefined ? SKIPPED_LOOKUP : await attempt(sources.swarm.get('network', ref, signal))
   const hostLookup = await attempt(sources.host(ref))
   const own = isRemoved(hostLookup.found, swarmLookup) ? undefined : hostLookup.found
-  const chosen = closestTo('network', ref, [
+  const chosen = bestMatch('network', ref, [
     ...(swarmLookup.found === undefined
       ? []
       : [

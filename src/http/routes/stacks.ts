@@ -56,7 +56,7 @@ const BODY_BYTES_MAX = 48 * 2 ** 20
 
 /** Shoal extension: stacks as objects. @param networks this host's local networks */
 export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBackend, 'inspect'>): readonly Route[] {
-  const sources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
+  const networkSources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
   return [
     route('GET', '/shoal/stacks', async ({ signal }) => {
       // control() gives errors Docker's "rpc error: …" prefix.
@@ -93,13 +93,18 @@ export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBacke
       return json(revisionDiff(stack, query.integer('from') ?? 0, query.integer('to') ?? 0))
     }),
     route('POST', '/shoal/stacks/{name}/plan', async request =>
-      json(planToJson(request.params.name ?? '', await control(backend.planStack(await deployCall(request, sources))))),
+      json(
+        planToJson(
+          request.params.name ?? '',
+          await control(backend.planStack(await deployCall(request, networkSources))),
+        ),
+      ),
     ),
     route('POST', '/shoal/stacks/{name}/deploy', async request =>
       json(
         deployedToJson(
           request.params.name ?? '',
-          await control(backend.deployStack(await deployCall(request, sources))),
+          await control(backend.deployStack(await deployCall(request, networkSources))),
         ),
       ),
     ),
@@ -135,7 +140,7 @@ export function stackFileRoutes(
   backend: StacksBackend,
   networks: Pick<NetworksBackend, 'inspect'>,
 ): readonly Route[] {
-  const sources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
+  const networkSources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
   return [
     route('GET', '/shoal/stacks/{name}/file', async ({ params, signal }) =>
       json({ File: await files.write(params.name ?? '', signal) } satisfies StackFile),
@@ -143,7 +148,7 @@ export function stackFileRoutes(
     route('POST', '/shoal/stacks/{name}/file', async request => {
       const { File = '', ...options } = await request.json<Partial<StackFileRequest>>(STACK_FILE)
       const loaded = await files.read(request.params.name ?? '', File, request.signal)
-      const call = await callOf({ ...loaded.request, ...options }, API_VERSION_MAX, request, sources)
+      const call = await callOf({ ...loaded.request, ...options }, API_VERSION_MAX, request, networkSources)
       const answer = request.query.flag('plan')
         ? planToJson(call.name, await control(backend.planStack(call)))
         : deployedToJson(call.name, await control(backend.deployStack(call)))
@@ -152,20 +157,20 @@ export function stackFileRoutes(
   ]
 }
 
-async function deployCall(request: ApiRequest, sources: NetworkSources): Promise<StackCall> {
+async function deployCall(request: ApiRequest, networkSources: NetworkSources): Promise<StackCall> {
   const body = await request.json<StackDeployRequest>(STACK_DEPLOY, BODY_BYTES_MAX)
-  return callOf(body, request.version, request, sources)
+  return callOf(body, request.version, request, networkSources)
 }
 
 async function callOf(
   body: StackDeployRequest,
   version: ApiVersion,
   request: ApiRequest,
-  sources: NetworkSources,
+  networkSources: NetworkSources,
 ): Promise<StackCall> {
   const content = stackContentFromJson(body, version)
   const own = new Set(content.networks.map(({ annotations }) => annotations?.name ?? ''))
-  await checkServiceNetworks(content.services, sources, { own, signal: request.signal })
+  await checkServiceNetworks(content.services, networkSources, { own, signal: request.signal })
   return {
     name: request.params.name ?? '',
     content,

@@ -22,7 +22,7 @@ test('a chunked body goes on from each position with what was read of it', () =>
     for (const piece of [1, 7, body.length]) {
       const position = new ChunkPosition()
       for (let from = 0; from < at; from += piece)
-        position.take(Buffer.from(body.slice(from, Math.min(from + piece, at))))
+        position.advance(Buffer.from(body.slice(from, Math.min(from + piece, at))))
       const before = body.slice(0, at)
       const read = [body.slice(14, 25).slice(0, Math.max(0, at - 14)), before.length > 30 ? '!' : ''].join('')
       const begun = position.bodyFrom(Buffer.from(read))

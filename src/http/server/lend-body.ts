@@ -30,10 +30,10 @@ export function trackBody(incoming: IncomingMessage, response: ServerResponse): 
   const end = headersEnd(bytes)
   if (end === undefined) return undefined
   const position = new ChunkPosition()
-  position.take(bytes.subarray(end))
-  const take = (chunk: Buffer): void => position.take(chunk)
-  socket.on('data', take)
-  incoming.once('end', () => socket.off('data', take))
+  position.advance(bytes.subarray(end))
+  const advance = (chunk: Buffer): void => position.advance(chunk)
+  socket.on('data', advance)
+  incoming.once('end', () => socket.off('data', advance))
   return { position, response }
 }
 
@@ -84,10 +84,10 @@ export class ChunkPosition {
   #line: string | undefined = ''
   /** Bytes that are left of the chunk, with the line break after it. */
   #left = 0
-  #isEnding = false
+  #hasReachedLastChunk = false
 
-  take(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length && !this.#isEnding;) {
+  advance(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length && !this.#hasReachedLastChunk;) {
       if (this.#line === undefined) {
         const step = Math.min(this.#left, bytes.length - at)
         this.#left -= step
@@ -100,7 +100,7 @@ export class ChunkPosition {
       if (end < 0) return
       at = end + 1
       const size = parseInt(this.#line, 16)
-      this.#isEnding = !(size > 0)
+      this.#hasReachedLastChunk = !(size > 0)
       this.#left = size + 2
       this.#line = undefined
     }
@@ -111,7 +111,7 @@ export class ChunkPosition {
    * Undefined if there are no contents, or if the last chunk has begun.
    */
   bodyFrom(contents: Buffer): Buffer | undefined {
-    if (this.#isEnding || contents.length === 0) return undefined
+    if (this.#hasReachedLastChunk || contents.length === 0) return undefined
     const isInsideChunk = this.#line === undefined
     const size = contents.length + (isInsideChunk ? Math.max(this.#left - 2, 0) : 0)
     const after = isInsideChunk ? ([undefined, '\r'][2 - this.#left] ?? '') : `\r\n${this.#line}`

@@ -9,7 +9,7 @@ import {
   parkInDocker,
   removeFromShoal,
   unparkInDocker,
-  waitForPorts,
+  waitForPortsReleased,
   waitUntilRunning,
   waitUntilStopped,
 } from './steps/switch-services.ts'
@@ -31,7 +31,7 @@ export async function moveToDocker(
     await waitUntilStopped(clusters, 'shoal', move.services, deps)
     await waitUntilStopped(clusters, 'docker', move.services, deps)
     await copyVolumesToDocker(clusters, record.volumes, record.config.ID ?? '', deps)
-    await waitForPorts(clusters, record, deps)
+    await waitForPortsReleased(clusters, record, deps)
     record = await updateRecord(docker, record, { phase: 'restarting' })
   }
   await waitFor(deps, deps.timeoutMs, async () => removeShoalVolumes(hosts, record.volumes))
@@ -58,9 +58,12 @@ async function initialReturnState(
     const id = state.services.find(({ Spec }) => Spec?.Name === name)?.ID ?? name
     // A volume moves also while its service has no task.
     const volumes = move.services.find(service => service.name === name)?.volumes ?? []
-    const homes = sticky.filter(({ Name, Secondary }) => volumes.includes(Name) && Secondary !== true)
+    const primaryCopies = sticky.filter(({ Name, Secondary }) => volumes.includes(Name) && Secondary !== true)
     const hasTasks = runningTasks(state.tasks, id).length > 0
-    const now = hasTasks || homes.length === 0 ? nodesOfService(state, id) : [...new Set(homes.map(({ Node }) => Node))]
+    const now =
+      hasTasks || primaryCopies.length === 0
+        ? nodesOfService(state, id)
+        : [...new Set(primaryCopies.map(({ Node }) => Node))]
     return [name, now.every(hostname => before.includes(hostname)) ? before : now] as const
   })
   return { phase: 'returning', nodes: Object.fromEntries(current) }

@@ -6,8 +6,8 @@ import { stickyNodeOf, withDataPlacement } from './plan/data-placement.ts'
 import { titleOf } from './plan/describe-plan.ts'
 import type { Move } from './plan/plan-moves.ts'
 import { forShoal } from './plan/service-specs.ts'
-import { chooseVolumes, copyVolumesToShoal, keepAnonymousVolumes } from './steps/copy-volumes.ts'
-import { parkInDocker, waitForPorts, waitUntilRunning, waitUntilStopped } from './steps/switch-services.ts'
+import { setVolumesNode, copyVolumesToShoal, keepAnonymousVolumes } from './steps/copy-volumes.ts'
+import { parkInDocker, waitForPortsReleased, waitUntilRunning, waitUntilStopped } from './steps/switch-services.ts'
 import { readCluster, type ClusterState } from './survey.ts'
 
 /** A move whose networks, secrets, configs and images are in Shoal. */
@@ -31,7 +31,7 @@ export async function moveToShoal(clusters: Clusters, move: PreparedMove, deps: 
       await parkInDocker(clusters, move.services)
       await waitUntilStopped(clusters, 'docker', move.services, deps)
       await copyVolumesToShoal(clusters.hosts, record.volumes, deps)
-      await waitForPorts(clusters, record, deps)
+      await waitForPortsReleased(clusters, record, deps)
       deps.signal.throwIfAborted()
       record = await updateRecord(clusters.docker, record, { phase: 'starting' })
     }
@@ -65,7 +65,7 @@ async function createServices(clusters: Clusters, move: PreparedMove, deps: Adop
     if (shoal.services.some(({ Spec }) => Spec?.Name === name)) continue
     const image = move.images.get(name) ?? ''
     const node = stickyNodeOf(service, move.services)
-    if (node !== undefined) await chooseVolumes(clusters, service.volumes, node, deps)
+    if (node !== undefined) await setVolumesNode(clusters, service.volumes, node, deps)
     const pinned = withDataPlacement(service, move.services, move.docker.nodes)
     const body = forShoal(pinned, { docker: move.docker, shoal, image, shoalSocket })
     await clusters.shoal.json('POST', '/services/create', { body, headers: await deps.registryHeaders(image) })

@@ -1,6 +1,6 @@
 import type { Answer, Path } from '../../api/engine/answers.ts'
 import type { ApiClient } from '../../client/api-client.ts'
-import { NODE_LIMIT_MS, openManager } from '../cluster.ts'
+import { NODE_LIMIT_MS, connectToManager } from '../cluster.ts'
 import type { KnownMachine } from '../known-machines.ts'
 import { waitFor, type MachineDeps } from '../machine-deps.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
@@ -21,12 +21,12 @@ export class ClusterLink implements AsyncDisposable {
 
   /** @throws ShoalError `machine-problems` if no manager answers */
   static async open(cluster: string, members: readonly KnownMachine[], deps: MachineDeps): Promise<ClusterLink> {
-    return new ClusterLink(cluster, members, await openManager(cluster, members, deps), deps)
+    return new ClusterLink(cluster, members, await connectToManager(cluster, members, deps), deps)
   }
 
   /** Makes one attempt. A failure closes the connection, so that the next attempt reconnects. */
   async try<T>(call: (api: ApiClient) => Promise<T>): Promise<T> {
-    this.#host ??= await openManager(this.#cluster, this.#members, this.#deps)
+    this.#host ??= await connectToManager(this.#cluster, this.#members, this.#deps)
     try {
       return await call(this.#host.api())
     } catch (error) {

@@ -118,13 +118,14 @@ async function underReplicatedServices(api: ApiClient): Promise<readonly Service
 async function describeStartingTask(
   api: ApiClient,
   excused: ReadonlySet<string | undefined>,
-  mayBePending: boolean,
+  ignoresUnschedulable: boolean,
 ): Promise<string | undefined> {
   const underReplicated = (await underReplicatedServices(api)).filter(({ ID }) => !excused.has(ID))
   for (const { ID = '', Spec } of underReplicated) {
     const filters = JSON.stringify({ service: [ID], 'desired-state': ['ready', 'running'] })
     const task = (await api.get('/tasks', { filters })).find(
-      ({ Status }) => Status?.State !== 'running' && !(mayBePending && Status?.State === 'pending' && Status.Err),
+      ({ Status }) =>
+        Status?.State !== 'running' && !(ignoresUnschedulable && Status?.State === 'pending' && Status.Err),
     )
     if (task !== undefined)
       return `a task of ${Spec?.Name} is ${task.Status?.State}${task.Status?.Err ? `: ${task.Status.Err}` : ''}`

@@ -4,7 +4,7 @@ import { nameOfNode } from '../cluster.ts'
 import { machineProblem } from '../machine-deps.ts'
 import type { ClusterLink } from './cluster-link.ts'
 
-export function isMarked({ Spec }: Node): boolean {
+export function hasPatchMark({ Spec }: Node): boolean {
   return readPatchMark(Spec?.Labels) !== undefined
 }
 
@@ -38,7 +38,7 @@ export class NodeMark {
       return [newMark, before !== undefined] as const
     })
     const taken = new NodeMark(link, nodeId, mark)
-    const other = (await link.get('/nodes')).find(node => node.ID !== nodeId && isMarked(node))
+    const other = (await link.get('/nodes')).find(node => node.ID !== nodeId && hasPatchMark(node))
     if (other === undefined || isResumed) return taken
     await taken.release()
     throw machineProblem(`another "shoal machine patch" works on ${nameOfNode(other)}`)

@@ -22,10 +22,10 @@ export async function findOutages(link: ClusterLink, nodeId: string): Promise<Ou
   const services = new Map((await link.get('/services')).map(service => [service.ID, service]))
   const filters = JSON.stringify({ node: [nodeId], 'desired-state': ['running'] })
   const tasks = new Map((await link.get('/tasks', { filters })).map(task => [task.ServiceID, task]))
-  const drained = nodes.filter(({ ID }) => ID === nodeId)
+  const nodesToDrain = nodes.filter(({ ID }) => ID === nodeId)
   const stranded = isOnlyActiveNode
     ? []
-    : await link.until('a manager to answer', api => findStranded(api, nodeId, drained))
+    : await link.until('a manager to answer', api => findStranded(api, nodeId, nodesToDrain))
   const [immovable, neverRestarted]: [string[], string[]] = [[], []]
   for (const [serviceId, task] of tasks) {
     const { Name = '' } = services.get(serviceId)?.Spec ?? {}

@@ -8,9 +8,16 @@ import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { upgradeOrder } from '../upgrade-machines.ts'
 import { ClusterLink } from './cluster-link.ts'
 import { awaitNoBlockers, awaitServices, findBlockers, findExcused, type WaitDeps } from './cluster-waits.ts'
-import { isMarked } from './node-mark.ts'
+import { hasPatchMark } from './node-mark.ts'
 import { findOutages } from './outages.ts'
-import { STANDALONE_OUTAGE, patchAlone, patchNode, willReboot, type Patch, type RebootPolicy } from './patch-node.ts'
+import {
+  STANDALONE_OUTAGE,
+  patchStandaloneMachine,
+  patchNode,
+  willReboot,
+  type Patch,
+  type RebootPolicy,
+} from './patch-node.ts'
 import { listUpdates } from './system-updates.ts'
 
 export interface PatchOptions {
@@ -55,7 +62,7 @@ export async function patchMachines(
 async function patchStandalone(machines: readonly KnownMachine[], options: PatchOptions, deps: MachineDeps) {
   const patches = await plan(machines, [], options, deps)
   const outages = patches.filter(willReboot).map(({ machine }): Outage => [machine, STANDALONE_OUTAGE])
-  if (await confirmStart(outages, options, deps)) for (const patch of patches) await patchAlone(patch, deps)
+  if (await confirmStart(outages, options, deps)) for (const patch of patches) await patchStandaloneMachine(patch, deps)
   return patches.length > 0
 }
 
@@ -68,7 +75,7 @@ async function patchCluster(
   const { link } = deps
   const nodes = await link.get('/nodes')
   const machineOf = ({ ID }: Node): KnownMachine | undefined => members.find(({ NodeID }) => NodeID === ID)
-  const unfinished = nodes.filter(isMarked).flatMap(node => machineOf(node) ?? [])
+  const unfinished = nodes.filter(hasPatchMark).flatMap(node => machineOf(node) ?? [])
   checkMembership(chosen, nodes, members)
   if (chosen.length === members.length)
     for (const node of nodes.filter(each => machineOf(each) === undefined))
@@ -101,7 +108,7 @@ function checkMembership(chosen: readonly KnownMachine[], nodes: readonly Node[]
           `${Name}: it has left its cluster. Run "shoal machine add ${Name}", or "shoal machine rm ${Name}"`,
       ),
     ...nodes
-      .filter(node => isMarked(node) && !members.some(({ NodeID }) => NodeID === node.ID))
+      .filter(node => hasPatchMark(node) && !members.some(({ NodeID }) => NodeID === node.ID))
       .map(
         node => `${nameOfNode(node)}: its patch is unfinished, and it is no machine here. Run "shoal machine attach"`,
       ),

@@ -28,7 +28,7 @@ export function willReboot({ reboot, rebootReason }: Pick<Patch, 'reboot' | 'reb
 }
 
 /** Patches a machine that is in no cluster. */
-export async function patchAlone(patch: Patch, deps: MachineDeps): Promise<void> {
+export async function patchStandaloneMachine(patch: Patch, deps: MachineDeps): Promise<void> {
   if (await install(patch, [STANDALONE_OUTAGE], deps)) await reboot(patch.machine, deps)
   deps.report(patch.machine.Name, 'patch', 'done')
 }

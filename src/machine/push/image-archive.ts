@@ -15,7 +15,7 @@ const CHUNK_BYTES = 256 * 1024
 /** Enough of a file to see the magic of a tar. */
 const HEAD_BYTES = 512
 
-export interface ArchiveReader {
+export interface SendLayersOptions {
   /** Digests of all uncompressed layers of the image. */
   readonly layers: readonly string[]
   /** Digests of the layers to send. */
@@ -32,7 +32,7 @@ export interface ArchiveReader {
  */
 export async function sendLayers(
   archive: Readable,
-  { layers, wanted, send }: ArchiveReader,
+  { layers, wanted, send }: SendLayersOptions,
 ): Promise<readonly Buffer[]> {
   const left = new Set(wanted)
   const documents: Buffer[] = []
@@ -46,7 +46,7 @@ export async function sendLayers(
     const { head, content } = await peek(entry as AsyncIterable<Uint8Array>)
     if (type === 'file' && size <= JSON_BYTES_MAX && isJson(head)) {
       documentBytes += size
-      if (documentBytes > ALL_JSON_BYTES_MAX) throw unusable('it has too many JSON files')
+      if (documentBytes > ALL_JSON_BYTES_MAX) throw unusableArchiveError('it has too many JSON files')
       const chunks: Uint8Array[] = []
       for await (const chunk of content) chunks.push(chunk)
       documents.push(Buffer.concat(chunks))
@@ -57,11 +57,12 @@ export async function sendLayers(
       })
     else for await (const _chunk of content) continue
   }
-  if (left.size > 0) throw unusable(`it lacks the layer ${[...left].join(', ')}; pull or build the image again`)
+  if (left.size > 0)
+    throw unusableArchiveError(`it lacks the layer ${[...left].join(', ')}; pull or build the image again`)
   return documents
 }
 
-export function unusable(reason: string): ShoalError {
+export function unusableArchiveError(reason: string): ShoalError {
   return new ShoalError('failed-precondition', 'unusable-image-archive', `cannot use the engine's export: ${reason}`)
 }
 
@@ -92,7 +93,8 @@ function decompressed(head: Buffer, content: AsyncIterable<Uint8Array>): AsyncIt
   if (!magic.startsWith('1f8b08') && magic !== '28b52ffd') return content
   const { createZstdDecompress } = zlib as { readonly createZstdDecompress?: () => Transform }
   const decoder = magic === '28b52ffd' ? createZstdDecompress?.() : zlib.createGunzip({ chunkSize: CHUNK_BYTES })
-  if (decoder === undefined) throw unusable('a layer is compressed with zstd, which needs Node.js 22.15 or later')
+  if (decoder === undefined)
+    throw unusableArchiveError('a layer is compressed with zstd, which needs Node.js 22.15 or later')
   pipeline(content, decoder).catch(() => undefined)
   return decoder
 }

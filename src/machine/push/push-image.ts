@@ -9,7 +9,7 @@ import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { isUnknownRoute, type ApiClient, type ApiRequest } from '../../client/api-client.ts'
 import { sha256Digest } from '../../system/sha256.ts'
-import { sendLayers, unusable } from './image-archive.ts'
+import { sendLayers, unusableArchiveError } from './image-archive.ts'
 
 const GZIP = { level: constants.Z_BEST_SPEED, chunkSize: 256 * 1024 }
 
@@ -126,7 +126,7 @@ function findConfig(documents: readonly Buffer[], { Id, RootFS, Architecture }: 
     )
   }
   const config = documents.find(bytes => sha256Digest(bytes) === Id && isOfImage(bytes)) ?? documents.find(isOfImage)
-  if (config === undefined) throw unusable('it lacks the configuration of the image')
+  if (config === undefined) throw unusableArchiveError('it lacks the configuration of the image')
   return config
 }
 

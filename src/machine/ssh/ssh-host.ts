@@ -155,20 +155,20 @@ async function greetingOf(child: ChildProcessWithoutNullStreams, target: SshTarg
 }
 
 function readGreeting(output: string, name: string): Login {
-  const [marker, user = '', root, hostname = '', , , sshAddress = ''] = output.trim().split(' ')
+  const [marker, user = '', rootAccess, hostname = '', , , sshAddress = ''] = output.trim().split(' ')
   if (marker !== 'shoal-login')
     throw machineProblem(
       `${name}: its shell prints text at login (${JSON.stringify(output.split('\n')[0])}), which would garble the ` +
         'API. Print it for interactive shells only, in ~/.bashrc and the like',
     )
-  if (root === 'no-sudo')
+  if (rootAccess === 'no-sudo')
     throw machineProblem(`${name}: ${user} is not root, and sudo is not installed. Log in as root, or install sudo`)
-  if (root === 'password')
+  if (rootAccess === 'password')
     throw machineProblem(
       `${name}: sudo asks ${user} for a password. Log in as root, or allow it there: ` +
         `echo '${user} ALL=(ALL) NOPASSWD: ALL' | sudo tee /etc/sudoers.d/shoal`,
     )
-  return { user, hasSudo: root === 'sudo', hostname, sshAddress }
+  return { user, hasSudo: rootAccess === 'sudo', hostname, sshAddress }
 }
 
 export class HostKeyChangedError extends ShoalError {}

@@ -50,7 +50,7 @@ export async function buildPackage(
   { root, work }: { readonly root: string; readonly work: string },
   deps: MachineDeps,
 ): Promise<string> {
-  const source = await openSource(root, work, deps)
+  const source = await ensureSourceFolder(root, work, deps)
   const file = join(cacheFolder(cluster ?? host.hostname, source, deps), packageName('apt', architecture))
   if (existsSync(file)) return file
   if (freeMib < BUILD_MIB)
@@ -69,7 +69,7 @@ export async function buildPackage(
   return file
 }
 
-async function openSource(root: string, work: string, deps: MachineDeps): Promise<string> {
+async function ensureSourceFolder(root: string, work: string, deps: MachineDeps): Promise<string> {
   if (!existsSync(join(root, SOURCE_SCRIPT))) return join(root, INSTALLED_SOURCE)
   const source = join(work, 'source')
   if (!existsSync(source)) await runScript([join(root, SOURCE_SCRIPT), source], deps)

@@ -7,7 +7,7 @@ import { withArguments } from '../ssh/with-arguments.ts'
  * `architecture=`, a `problem=` for each reason to refuse the host, and a `note=` for each limitation.
  */
 export function checkHostScript(): string {
-  const least = [LEAST_KERNEL, LEAST_GLIBC, PROGRAMS.libnftables.least ?? '']
+  const minVersions = [LEAST_KERNEL, LEAST_GLIBC, PROGRAMS.libnftables.least ?? '']
   const packages = [EXTRA_MODULES.apt, EXTRA_MODULES.dnf]
-  return withArguments(CHECK_HOST, ...least, ARCHITECTURES.join(' '), ...packages, ...Object.keys(MODULES))
+  return withArguments(CHECK_HOST, ...minVersions, ARCHITECTURES.join(' '), ...packages, ...Object.keys(MODULES))
 }

@@ -1,6 +1,6 @@
 import type { SwarmInfo } from '../../api/engine/engine-json.ts'
 import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
-import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, openManager } from '../cluster.ts'
+import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, connectToManager } from '../cluster.ts'
 import type { KnownMachines } from '../known-machines.ts'
 import { machineProblem, throwIfProblems, waitFor, type MachineDeps } from '../machine-deps.ts'
 import type { Logins, SshHost } from '../ssh/ssh-host.ts'
@@ -30,7 +30,8 @@ export async function findCluster(
   let manager = hosts.find(({ membership }) => membership?.ControlAvailable === true)?.host
   if (manager === undefined) {
     const name = requestedName ?? onlyCluster(known)
-    if (known.membersOf(name).length > 0) manager = logins.keep(await openManager(name, known.membersOf(name), deps))
+    if (known.membersOf(name).length > 0)
+      manager = logins.keep(await connectToManager(name, known.membersOf(name), deps))
   }
   const api = manager?.api()
   const read = async (): Promise<readonly [Swarm?, (readonly Node[])?]> =>

@@ -36,7 +36,7 @@ export class Packages implements Disposable {
   }
 
   /** Builds the package for a host on that host, unless there is one. @throws ShoalError `machine-problems` */
-  async provide(request: BuildRequest): Promise<void> {
+  async buildIfMissing(request: BuildRequest): Promise<void> {
     const { architecture, family = 'apt' } = request.facts
     const root = this.#buildRoot(family)
     if (root === undefined || (await this.#findOnce(architecture, family)) !== undefined) return

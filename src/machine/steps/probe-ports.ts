@@ -32,10 +32,12 @@ export interface Blocked {
  */
 export async function probePorts(peers: readonly Peer[], ports: readonly Port[]): Promise<readonly Blocked[]> {
   const othersOf = (peer: Peer): readonly Peer[] => peers.filter(other => other !== peer && (other.isNew || peer.isNew))
-  await onAll(peers, async peer => peer.host.run('nft -f -', { input: counters(peer.address, othersOf(peer), ports) }))
-  await onAll(peers, async peer => peer.host.run('bash -s', { input: probes(othersOf(peer), ports) }))
+  await onAll(peers, async peer =>
+    peer.host.run('nft -f -', { input: recordingRules(peer.address, othersOf(peer), ports) }),
+  )
+  await onAll(peers, async peer => peer.host.run('bash -s', { input: probeScript(othersOf(peer), ports) }))
   const found = await onAll(peers, async to => {
-    const seen = readCounters(await to.host.run(`nft -j list table ${TABLE}; nft delete table ${TABLE}`))
+    const seen = parseRecordedProbes(await to.host.run(`nft -j list table ${TABLE}; nft delete table ${TABLE}`))
     return ports.flatMap(port =>
       [true, false].flatMap((isLocal): readonly Blocked[] => {
         const from = othersOf(to).filter(({ address }) => {
@@ -49,7 +51,7 @@ export async function probePorts(peers: readonly Peer[], ports: readonly Port[])
   return found.flat()
 }
 
-function counters(address: string, senders: readonly Peer[], ports: readonly Port[]): string {
+function recordingRules(address: string, senders: readonly Peer[], ports: readonly Port[]): string {
   const [ip, type] = familyOf(address) === 4 ? ['ip', 'ipv4_addr'] : ['ip6', 'ipv6_addr']
   const stage = (name: string, hook: string): readonly string[] => [
     `set ${name} { type ${type} . inet_proto . inet_service; flags dynamic; size 65535; }`,
@@ -78,7 +80,7 @@ function counters(address: string, senders: readonly Peer[], ports: readonly Por
   return [`table ${TABLE}`, `delete table ${TABLE}`, `table ${TABLE} {`, ...stages, '}', ''].join('\n')
 }
 
-function probes(peers: readonly Peer[], ports: readonly Port[]): string {
+function probeScript(peers: readonly Peer[], ports: readonly Port[]): string {
   const targets = peers.flatMap(({ address }) =>
     ports.map(port => {
       const [number = '', protocol = ''] = port.split('/')
@@ -94,7 +96,7 @@ interface ListedSet {
 }
 
 /** Entries such as `passed 192.0.2.1 2377/tcp`. */
-function readCounters(json: string): ReadonlySet<string> {
+function parseRecordedProbes(json: string): ReadonlySet<string> {
   const { nftables } = JSON.parse(json) as { readonly nftables: readonly { readonly set?: ListedSet }[] }
   return new Set(
     nftables.flatMap(({ set }) =>
@@ -110,10 +112,10 @@ function canonical(address: string): string {
   return ip === undefined ? address : formatIp(ip)
 }
 
-export function describeBlocked({ to, from, port, isLocal }: Blocked, wasOpened: boolean): string {
+export function describeBlocked({ to, from, port, isLocal }: Blocked, triedOpeningFirewall: boolean): string {
   const names = from.map(({ host }) => host.hostname).join(', ')
   const addresses = from.map(({ address }) => address).join(', ')
-  const hint = wasOpened ? '' : ', or add --open-firewall'
+  const hint = triedOpeningFirewall ? '' : ', or add --open-firewall'
   const text = isLocal
     ? `its own firewall drops ${port} from ${names}. Open it for ${addresses}${hint}`
     : `nothing arrives on ${port} from ${names}. Open it for ${addresses} at the provider or router; if the hosts ` +

@@ -58,7 +58,7 @@ export class Joining implements AsyncDisposable {
   #isAdmitted = false
   #background: BackgroundJoin | undefined
   #stop = new AbortController()
-  #over: Promise<void> = Promise.resolve()
+  #backgroundDone: Promise<void> = Promise.resolve()
 
   constructor(membership: OwnMembership) {
     this.#membership = membership
@@ -81,14 +81,14 @@ export class Joining implements AsyncDisposable {
     if (this.#isAdmitted || this.#place === undefined) return joined
     const problem = this.#problem || managerUnreachable(this.#place.through).message
     this.#background = { place: this.#place, problem, hasFailed: false }
-    this.#over = this.#finishInBackground(joined)
+    this.#backgroundDone = this.#finishInBackground(joined)
     throw swarmStateError('pending', `So far: ${problem}.`)
   }
 
   /** Cancels the background join. The host may have joined meanwhile. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort(new ShoalError('cancelled', 'cancelled', 'this host does not join any more'))
-    await this.#over
+    await this.#backgroundDone
   }
 
   /** Whether the join takes longer than `limitMs`. @throws the error of a join that fails earlier */
@@ -175,14 +175,14 @@ export class Joining implements AsyncDisposable {
 
   async #untilAdmitted(request: JoinRequest, place: JoinPlace, signal: AbortSignal): ReturnType<typeof joinCluster> {
     const { clock, random } = this.#membership.parts
-    const asked = createCertificateRequest()
+    const certificateRequest = createCertificateRequest()
     const backoff = new Backoff({ ...BACKOFF, random })
     const onReached = (): void => {
       this.#hasReachedManager = true
     }
     for (let tries = 1; ; tries++) {
       try {
-        return await joinCluster(request, place, { asked, clock, signal, onReached })
+        return await joinCluster(request, place, { asked: certificateRequest, clock, signal, onReached })
       } catch (error) {
         signal.throwIfAborted()
         const isBusy = this.#hasReachedManager && isOfBusyManager(error, tries)

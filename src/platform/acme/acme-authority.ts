@@ -66,12 +66,12 @@ export class AcmeAuthority implements CertificateAuthority {
   async order(account: AcmeAccount, order: CertificateOrder, signal: AbortSignal): Promise<IssuedCertificate> {
     const { crypto } = await this.#load()
     const { host } = order
-    const [key, request] = await crypto.createCsr(
+    const [key, csr] = await crypto.createCsr(
       { ...(host.length > COMMON_NAME_MAX ? {} : { commonName: host }), altNames: [host] },
       await crypto.createPrivateEcdsaKey('P-256'),
     )
     try {
-      const chain = await this.#orderChain(account, order, request, signal)
+      const chain = await this.#orderChain(account, order, csr, signal)
       const { notBefore, notAfter } = crypto.readCertificateInfo(chain)
       return {
         pem: `${chain.trim()}\n${key.toString()}`,
@@ -91,12 +91,7 @@ export class AcmeAuthority implements CertificateAuthority {
     return fetchRenewalInfo(await this.#load(), url, id, { nowMs: this.#clock.nowMs(), signal })
   }
 
-  async #orderChain(
-    account: AcmeAccount,
-    order: CertificateOrder,
-    request: Buffer,
-    signal: AbortSignal,
-  ): Promise<string> {
+  async #orderChain(account: AcmeAccount, order: CertificateOrder, csr: Buffer, signal: AbortSignal): Promise<string> {
     const { profile, replaces, dnsProvider: provider } = order
     const { renewalInfo, meta } = await this.#directory(account.directory, signal)
     // An authority without profiles would ignore the field.
@@ -105,17 +100,19 @@ export class AcmeAuthority implements CertificateAuthority {
       throw new CertificateRefusal(`it has no profile ${profile}; it has ${profiles.join(', ') || 'none'}`, 'profile')
     const client = await this.#open(account)
     if (provider !== undefined) {
-      const [roots, all, url] = [await this.#roots(), await this.#proxies(), new URL(account.directory)]
+      const [roots, configuredProxies, url] = [await this.#roots(), await this.#proxies(), new URL(account.directory)]
       // If this process reaches the CA without a proxy, so must lego: `none` is its NO_PROXY list.
       const proxies =
-        (await proxyUnlessPrivate(url, all)) === undefined ? { ...all, none: `${url.hostname},${all.none ?? ''}` } : all
+        (await proxyUnlessPrivate(url, configuredProxies)) === undefined
+          ? { ...configuredProxies, none: `${url.hostname},${configuredProxies.none ?? ''}` }
+          : configuredProxies
       return orderByLego(
-        { account, accountUrl: client.getAccountUrl(), provider, profile, request, roots, proxies },
+        { account, accountUrl: client.getAccountUrl(), provider, profile, request: csr, roots, proxies },
         signal,
       )
     }
     const replacesId = renewalInfo === undefined || replaces === undefined ? undefined : certificateIdOf(replaces)
-    return runOrder({ library: await this.#load(), client, clock: this.#clock, signal }, order, request, replacesId)
+    return runOrder({ library: await this.#load(), client, clock: this.#clock, signal }, order, csr, replacesId)
   }
 
   async #directory(url: string, signal: AbortSignal): Promise<Directory> {

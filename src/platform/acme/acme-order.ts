@@ -28,7 +28,7 @@ export interface OrderDeps {
 export async function runOrder(
   deps: OrderDeps,
   wanted: CertificateOrder,
-  request: Buffer,
+  csr: Buffer,
   replacesId: string | undefined,
 ): Promise<string> {
   const { client, signal } = deps
@@ -51,7 +51,7 @@ export async function runOrder(
     throw new CertificateRefusal(message, reason ?? (wanted.presentDns && 'delegation'))
   }
   await waitWhileStatus(deps, order, 'pending')
-  await client.finalizeOrder(order, request)
+  await client.finalizeOrder(order, csr)
   const issued = await waitWhileStatus(deps, order, 'processing')
   return pollForResult(deps, () => client.getCertificate(issued))
 }

@@ -23,16 +23,16 @@ export function loadZstd(): Compressor {
   return {
     async compress(bytes) {
       const frame = Buffer.allocUnsafe(Number(bound(bytes.length)))
-      const length = await call(compress, bytes.length, frame, frame.length, bytes, bytes.length, LEVEL)
+      const length = await callInlineOrInThread(compress, bytes.length, frame, frame.length, bytes, bytes.length, LEVEL)
       if (length < 0) throw new ShoalError('internal', 'unexpected-value', `libzstd failed with error ${-length}`)
       return frame.subarray(0, length)
     },
     decompress: async (frame, into) =>
-      (await call(decompress, into.length, into, into.length, frame, frame.length)) === into.length,
+      (await callInlineOrInThread(decompress, into.length, into, into.length, frame, frame.length)) === into.length,
   }
 }
 
-async function call(work: Call, bytes: number, ...args: unknown[]): Promise<number> {
+async function callInlineOrInThread(work: Call, bytes: number, ...args: unknown[]): Promise<number> {
   if (bytes <= INLINE_BYTES_MAX) return Number(work(...args))
   return new Promise((resolve, reject) => {
     work.async(...args, (error: Error | null, result: unknown) => {

@@ -13,7 +13,7 @@ import { percentDecode } from '../../base/text/parse-values.ts'
 import { ReadPace } from './read-pace.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
-const HEADER_BYTES = 5
+const MESSAGE_PREFIX_BYTES = 5
 /** Limit on received bytes that are not consumed yet. Beyond it, reading pauses. */
 const HELD_BYTES_MAX = 1 << 20
 /** The metadata size limit of Go's gRPC servers. The patterns of a .dockerignore are sent as metadata. */
@@ -140,13 +140,13 @@ async function send<Req>(
   for await (const requests of batches) {
     if (call.destroyed) return
     const bodies = requests.map(request => method.encodeRequest(request))
-    const frames = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + HEADER_BYTES + body.length, 0))
+    const frames = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + MESSAGE_PREFIX_BYTES + body.length, 0))
     let at = 0
     for (const body of bodies) {
       frames.writeUInt8(0, at)
       frames.writeUInt32BE(body.length, at + 1)
-      frames.set(body, at + HEADER_BYTES)
-      at += HEADER_BYTES + body.length
+      frames.set(body, at + MESSAGE_PREFIX_BYTES)
+      at += MESSAGE_PREFIX_BYTES + body.length
     }
     pace.sent()
     if (!call.write(frames)) await drained(call)
@@ -173,7 +173,8 @@ async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterab
     rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
     pace.arrived(rest.length)
     let at = 0
-    while (rest.length >= at + HEADER_BYTES && rest.length >= endOfMessage(rest, at)) at = endOfMessage(rest, at)
+    while (rest.length >= at + MESSAGE_PREFIX_BYTES && rest.length >= endOfMessage(rest, at))
+      at = endOfMessage(rest, at)
     const whole = rest.subarray(0, at)
     rest = rest.subarray(at)
     if (at > 0) yield splitMessages(whole)
@@ -183,11 +184,11 @@ async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterab
 /** Yields messages lazily: thousands at once would outlive the young generation, and make the heap grow. */
 function* splitMessages(bytes: Buffer): Iterable<Uint8Array> {
   for (let at = 0; at < bytes.length; at = endOfMessage(bytes, at))
-    yield bytes.subarray(at + HEADER_BYTES, endOfMessage(bytes, at))
+    yield bytes.subarray(at + MESSAGE_PREFIX_BYTES, endOfMessage(bytes, at))
 }
 
 function endOfMessage(bytes: Buffer, at: number): number {
-  return at + HEADER_BYTES + bytes.readUInt32BE(at + 1)
+  return at + MESSAGE_PREFIX_BYTES + bytes.readUInt32BE(at + 1)
 }
 
 /**

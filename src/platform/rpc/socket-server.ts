@@ -5,7 +5,7 @@ import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
 import { ERROR_TEXT_MAX, MESSAGE_BYTES_MAX, WINDOW_BYTES } from './rpc-limits.ts'
 
-const HEADER_BYTES = 5
+const MESSAGE_PREFIX_BYTES = 5
 /** Small messages are written together, up to this size. */
 const BATCH_BYTES = 64 * 1024
 /** The header limit is high, because builds send each pattern of a .dockerignore as gRPC metadata. */
@@ -142,11 +142,11 @@ class CallWriter {
   }
 
   send(message: Uint8Array): void {
-    const header = Buffer.allocUnsafe(HEADER_BYTES).fill(0)
+    const header = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES).fill(0)
     header.writeUInt32BE(message.length, 1)
     if (this.#batch.length === 0) setImmediate(() => this.#flush())
     this.#batch.push(header, message)
-    this.#batchBytes += HEADER_BYTES + message.length
+    this.#batchBytes += MESSAGE_PREFIX_BYTES + message.length
     if (this.#batchBytes >= BATCH_BYTES) this.#flush()
   }
 
@@ -186,18 +186,18 @@ class CallWriter {
 async function* requestsOf<Req>(stream: ServerHttp2Stream, method: RpcMethod<Req, unknown>): AsyncIterable<Req> {
   let parts: Buffer[] = []
   let bytes = 0
-  let wanted = HEADER_BYTES
+  let wanted = MESSAGE_PREFIX_BYTES
   for await (const chunk of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     parts.push(chunk)
     bytes += chunk.length
     if (bytes < wanted) continue
     let rest = parts.length === 1 ? chunk : Buffer.concat(parts)
     for (;;) {
-      wanted = HEADER_BYTES + (rest.length < HEADER_BYTES ? 0 : rest.readUInt32BE(1))
+      wanted = MESSAGE_PREFIX_BYTES + (rest.length < MESSAGE_PREFIX_BYTES ? 0 : rest.readUInt32BE(1))
       if (wanted > MESSAGE_BYTES_MAX)
         throw new ShoalError('resource-exhausted', 'message-too-large', `a message exceeds ${MESSAGE_BYTES_MAX} bytes`)
       if (rest.length < wanted) break
-      yield method.decodeRequest(rest.subarray(HEADER_BYTES, wanted))
+      yield method.decodeRequest(rest.subarray(MESSAGE_PREFIX_BYTES, wanted))
       rest = rest.subarray(wanted)
     }
     parts = rest.length === 0 ? [] : [rest]

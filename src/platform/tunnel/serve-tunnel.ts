@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { linkOver, REASON_HEADER, SESSION_OPTIONS, splice, superviseSession } from './tunnel-link.ts'
+import { withBufferedWrites, REASON_HEADER, SESSION_OPTIONS, splice, superviseSession } from './tunnel-link.ts'
 
 /** Opens a connection that can be half-closed. */
 export type ConnectTo = (port: number) => Promise<Socket>
@@ -16,7 +16,7 @@ export function serveTunnel(connection: Duplex, connect: ConnectTo, clock: Clock
     stream.on('error', () => undefined)
     void answer(stream, headers, connect)
   })
-  server.emit('connection', linkOver(connection))
+  server.emit('connection', withBufferedWrites(connection))
 }
 
 async function answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connect: ConnectTo): Promise<void> {

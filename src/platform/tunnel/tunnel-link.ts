@@ -24,7 +24,7 @@ export const SESSION_OPTIONS = {
  * The connection as a stream whose writes finish at once, as far as the peer's window goes. Node's HTTP/2 does not read
  * during an unfinished write, so two ends that both send much would wait for each other.
  */
-export function linkOver(connection: Duplex): Duplex {
+export function withBufferedWrites(connection: Duplex): Duplex {
   const link = new Duplex({
     read: () => void connection.resume(),
     write: (chunk: Buffer, _encoding, done) => {

@@ -2,7 +2,7 @@ import { connect, type ClientHttp2Session, type Http2Stream } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { linkOver, REASON_HEADER, SESSION_OPTIONS, superviseSession } from './tunnel-link.ts'
+import { withBufferedWrites, REASON_HEADER, SESSION_OPTIONS, superviseSession } from './tunnel-link.ts'
 
 /** The end of a tunnel that opens connections. */
 export class Tunnel {
@@ -11,7 +11,10 @@ export class Tunnel {
   #isRetired = false
 
   constructor(connection: Duplex, clock: Clock) {
-    this.#session = connect('http://localhost', { ...SESSION_OPTIONS, createConnection: () => linkOver(connection) })
+    this.#session = connect('http://localhost', {
+      ...SESSION_OPTIONS,
+      createConnection: () => withBufferedWrites(connection),
+    })
     superviseSession(this.#session, connection, clock)
   }
 

@@ -1,7 +1,7 @@
 import { CLUSTER_ALIAS_OPTION, PUSHED_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import type { FrontendSolveRequest } from '../../../../src/api/generated/buildkit/gateway.ts'
-import { NO_REPOSITORIES, notForDeployers } from '../../deployer-refusal.ts'
+import { GIT_REPOSITORY_REMEDY, notForDeployers } from '../../deployer-refusal.ts'
 import { outputType } from '../../export/output.ts'
 import { rowOf } from '../control/option-table.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
@@ -115,7 +115,7 @@ export const OPTIONS: Decisions = {
   // An OCI layout names layers by digest, as caches do.
   'context:*': {
     what: 'a URL, a repository or an OCI layout as a context',
-    remedy: NO_REPOSITORIES,
+    remedy: GIT_REPOSITORY_REMEDY,
     unless: value => /^(local:|docker-image:\/\/)/.test(value),
   },
   'force-network-mode': {

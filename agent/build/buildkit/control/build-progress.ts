@@ -68,7 +68,7 @@ export class BuildProgress {
       reportDone: part => {
         const at = timeOf(this.#clock)
         const done = make('VertexProgress', { id: part, vertex: digest, timestamp: at, started: at, completed: at })
-        this.#changed(queue => queue.part(done))
+        this.#changed(queue => queue.addStatus(done))
       },
       cached: () => update({ cached: true }),
       warn: warnings => {

@@ -16,7 +16,7 @@ export class ProgressQueue {
   readonly #logBytesMax: number
   /** Steps that have changed since the last read, by digest. */
   readonly #vertexes = new Map<string, BuildVertex>()
-  #parts: VertexProgress[] = []
+  #statuses: VertexProgress[] = []
   #logs: VertexLog[] = []
   #warnings: BuildWarning[] = []
   #logBytes = 0
@@ -29,15 +29,15 @@ export class ProgressQueue {
   }
 
   get isEmpty(): boolean {
-    return this.#vertexes.size + this.#parts.length + this.#logs.length + this.#warnings.length === 0
+    return this.#vertexes.size + this.#statuses.length + this.#logs.length + this.#warnings.length === 0
   }
 
   vertex(vertex: BuildVertex): void {
     this.#vertexes.set(vertex.digest, vertex)
   }
 
-  part(part: VertexProgress): void {
-    this.#parts.push(part)
+  addStatus(addStatus: VertexProgress): void {
+    this.#statuses.push(addStatus)
   }
 
   warn(warnings: readonly BuildWarning[]): void {
@@ -56,7 +56,7 @@ export class ProgressQueue {
   /** Appends another queue's contents without consuming them. */
   copyFrom(other: ProgressQueue): void {
     for (const vertex of other.#vertexes.values()) this.vertex(vertex)
-    this.#parts.push(...other.#parts)
+    this.#statuses.push(...other.#statuses)
     this.#warnings.push(...other.#warnings)
     for (const log of other.#logs) this.log(log)
   }
@@ -73,13 +73,13 @@ export class ProgressQueue {
     for (const { data } of logs) this.#logBytes -= data.length
     const status = make('BuildStatus', {
       vertexes: [...this.#vertexes.values()],
-      statuses: this.#parts,
+      statuses: this.#statuses,
       logs,
       warnings: this.#warnings,
     })
     this.#vertexes.clear()
     this.#warnings = []
-    this.#parts = []
+    this.#statuses = []
     return status
   }
 

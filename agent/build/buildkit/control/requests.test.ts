@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import { decodeStored, encode, make, type Draft } from '../../../../src/api/codec/codec.ts'
 import type { BuildCacheRecord } from '../../../../src/api/engine/build-request.ts'
-import { chooseCaches } from '../../build-caches.ts'
+import { chooseRecordsToPrune } from '../../build-caches.ts'
 import { readCacheSource } from '../../export/cache/cache-options.ts'
 import { readProvenance } from '../../export/provenance.ts'
 import { checkFrontendOptions } from '../frontend/frontend-options.ts'
@@ -97,7 +97,7 @@ test('a record matches all terms of any filter', () => {
 
 test('a prune stops at the size or the free space that was asked for, and keeps what is reserved', () => {
   const none = { all: false, keepBytes: 0, ids: undefined, unusedSinceMs: Infinity, freeBytes: 1000 }
-  const count = (sizes: object): number => chooseCaches(RECORDS, { ...none, ...sizes }).length
+  const count = (sizes: object): number => chooseRecordsToPrune(RECORDS, { ...none, ...sizes }).length
   assert.equal(count({}), 3)
   assert.equal(count({ all: true }), 4)
   assert.equal(count({ maxUsedBytes: 300 }), 0)

@@ -32,7 +32,7 @@ export interface LoadedDockerfile {
  * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported` if
  * `# syntax=` names another frontend
  */
-export function checkDefinition(definition: LoadedDockerfile, request: BuildRequest, images: HostImages): void {
+export function checkDockerfile(definition: LoadedDockerfile, request: BuildRequest, images: HostImages): void {
   const { text, step } = definition
   checkSyntax(directiveOf('syntax', text))
   const { findings, error, refusal } = lintDockerfile(text, {

@@ -19,7 +19,7 @@ import { clusterRequest, type Confined, type FindPushedImage } from '../control/
 import { openAgentSocket } from '../session/agent-socket.ts'
 import { credentialsFor } from '../session/credentials.ts'
 import { unlessMissing } from '../session/client-session.ts'
-import { checkDefinition, lintContext, type HostImages } from './check-definition.ts'
+import { checkDockerfile, lintContext, type HostImages } from './check-definition.ts'
 import { frontendRequest, notSupported, type FrontendOptions } from './frontend-request.ts'
 import { importLayouts } from './import-layout.ts'
 import { openMainContext } from './main-context.ts'
@@ -51,20 +51,20 @@ export async function buildDockerfile(
 ): Promise<string> {
   const { build, client, builder } = deps
   const secretAccess = clientSecretAccess(deps, signal)
-  const folders = { ...deps, ...secretAccess }
+  const folderDeps = { ...deps, ...secretAccess }
   // Refuse bad options before reading anything.
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
   const layouts = await importLayouts(options, { ...deps, store: deps.engine.store }, signal)
-  const contexts = readNamedContexts(options, { ...folders, layouts })
-  const { definition, folder } = await openMainContext(options, folders, signal)
+  const contexts = readNamedContexts(options, { ...folderDeps, layouts })
+  const { definition, folder } = await openMainContext(options, folderDeps, signal)
   await using remote = folder
   const { text, excludes } = definition
   try {
-    checkDefinition(definition, request, deps)
+    checkDockerfile(definition, request, deps)
     const fullRequest: BuildRequest = {
       ...request,
       dockerfileText: text,
-      context: remote === undefined ? clientContext(excludes, folders) : lentFolder(remote),
+      context: remote === undefined ? clientContext(excludes, folderDeps) : lentFolder(remote),
       contexts,
       entitlements: build.entitlements,
       noteImage: material => build.materials.set(`${material.name} ${material.platform}`, material),
@@ -127,8 +127,8 @@ export async function describeDockerfile(
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
   const { dockerfile, target } = request
   const filename = dockerfile === '' ? 'Dockerfile' : dockerfile
-  const folders = { ...deps, ...clientSecretAccess(deps, signal) }
-  const { definition, folder } = await openMainContext(options, folders, signal)
+  const folderDeps = { ...deps, ...clientSecretAccess(deps, signal) }
+  const { definition, folder } = await openMainContext(options, folderDeps, signal)
   await folder?.[Symbol.asyncDispose]()
   return answerSubrequest(requestid, definition.text, {
     filename,

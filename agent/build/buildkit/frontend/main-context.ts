@@ -6,7 +6,7 @@ import type { LoadedDockerfile } from './check-definition.ts'
 import { sourceOf } from './llb-definition.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 import { openAddress, openSource, type FolderDeps } from './open-folder.ts'
-import { noDockerfile, readDefinition, spellingsOf } from './read-definition.ts'
+import { noDockerfile, readClientDockerfile, spellingsOf } from './read-definition.ts'
 
 export interface MainContextDeps extends FolderDeps {
   readonly build: ClientBuild
@@ -25,7 +25,7 @@ export async function openMainContext(
   const { filename = '', context: address = '', dockerfilekey } = options
   const name = filename === '' ? 'Dockerfile' : filename
   const input = deps.inputs['context']
-  if (address === '' && input === undefined) return { definition: await readDefinition(name, deps, true, signal) }
+  if (address === '' && input === undefined) return { definition: await readClientDockerfile(name, deps, true, signal) }
   const step = deps.build.progress.begin(`[internal] load remote build context`)
   let folder: ContextFolder | undefined
   try {
@@ -35,7 +35,8 @@ export async function openMainContext(
         : await openSource(sourceOf(input), deps, signal)
     step.end()
     // Even with a remote context, the Dockerfile may come from the client (-f).
-    if (dockerfilekey !== undefined) return { folder, definition: await readDefinition(name, deps, false, signal) }
+    if (dockerfilekey !== undefined)
+      return { folder, definition: await readClientDockerfile(name, deps, false, signal) }
     return { folder, definition: { text: await dockerfileIn(folder.root, name), excludes: [], step } }
   } catch (error) {
     step.end((error as Error).message)

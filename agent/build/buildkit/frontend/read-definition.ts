@@ -16,7 +16,7 @@ import type { FolderDeps } from './open-folder.ts'
 const IGNORE_FILE = '.dockerignore'
 
 /** Reads the Dockerfile and ignore patterns from the client. NAME.dockerignore takes precedence over .dockerignore. */
-export async function readDefinition(
+export async function readClientDockerfile(
   name: string,
   { build, ownerOf }: Pick<FolderDeps, 'ownerOf'> & { readonly build: ClientBuild },
   hasClientContext: boolean,

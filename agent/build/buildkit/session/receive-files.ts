@@ -89,7 +89,7 @@ class Download implements FileContents {
     this.#transfer.streamed = this
     await this.#transfer.until(() => this.pieces.length > 0 || this.isWhole)
     this.unreadBytes = 0
-    this.#transfer.changed()
+    this.#transfer.wakeWaiters()
     return this.pieces.length === 0 ? undefined : this.pieces.splice(0)
   }
 
@@ -119,7 +119,7 @@ class Transfer implements FileTransfer {
     this.#onListed = onListed
     this.#read(call(this.#requests(), this.#cancel.signal)).catch((reason: unknown) => {
       this.#failure = { reason }
-      this.changed()
+      this.wakeWaiters()
     })
     this.listed = this.until(() => this.#isListed)
     // Avoid an unhandled rejection: with several transfers, only the first failure is awaited.
@@ -130,7 +130,7 @@ class Transfer implements FileTransfer {
     const download = new Download(this, id, bytesMax)
     this.#downloads.push(download)
     this.#out.push(make('FilePacket', { type: PACKET.request, id }))
-    this.changed()
+    this.wakeWaiters()
     return download
   }
 
@@ -139,14 +139,14 @@ class Transfer implements FileTransfer {
     if (!this.#isListed || this.#downloads.length > 0) this.#cancel.abort()
     else if (!this.#isOver) this.#out.push(make('FilePacket', { type: PACKET.end }))
     this.#isOver = true
-    this.changed()
+    this.wakeWaiters()
   }
 
   async #read(batches: AsyncIterable<Iterable<Uint8Array>>): Promise<void> {
     for await (const messages of batches) {
       if (this.#isOver) continue
       for (const message of messages) this.#handlePacket(message)
-      if (this.#isListed) this.changed()
+      if (this.#isListed) this.wakeWaiters()
       await this.until(() => this.#isOver || (this.streamed?.unreadBytes ?? 0) <= UNREAD_BYTES_MAX)
     }
     throw new ShoalError('unavailable', 'build-client-left', 'the client ended the transfer of files')
@@ -181,7 +181,7 @@ class Transfer implements FileTransfer {
     }
   }
 
-  changed(): void {
+  wakeWaiters(): void {
     while (this.#wake.length > 0) this.#wake.pop()?.()
   }
 

@@ -51,7 +51,7 @@ export class BindSources {
   /** The path in our data root that replaces one in dockerd's; undefined if the source stays. */
   redirectedFolder(source: string): string | undefined {
     const { dataRoot } = this.#options
-    const relativePath = belowDockerRoot(source, this.#adoptedRoot())
+    const relativePath = belowDockerRoot(source, this.#adoptedDockerRoot())
     if (relativePath === undefined) return undefined
     // Check no deeper than volumes/NAME, because a network mount below it may hang.
     const existsUnder = (root: string): boolean =>
@@ -69,10 +69,10 @@ export class BindSources {
     if (owner !== 'auto') return owner === 'shoal'
     const isDockerd = (path: string): boolean =>
       this.#fileKindAt(path) === 'socket' && !isSameFile(path, apiSocket?.()?.path ?? '')
-    return this.#adoptedRoot() !== undefined || !SOCKETS.some(isDockerd)
+    return this.#adoptedDockerRoot() !== undefined || !SOCKETS.some(isDockerd)
   }
 
-  #adoptedRoot(): string | undefined {
+  #adoptedDockerRoot(): string | undefined {
     const file = join(this.#options.dataRoot, ADOPTED_ROOT_FILE)
     return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined
   }

@@ -28,7 +28,7 @@ export function discardedLimits(requested: Asked, facts: HostFacts): readonly Di
 function memoryRows(requested: Asked, { controllers, cgroupVersion, hasSwapLimit }: HostFacts): readonly Row[] {
   const isLimited = (requested.Memory ?? 0) > 0
   const hasMemory = controllers.has('memory')
-  const hasVersion1 = hasMemory && cgroupVersion === 1
+  const hasCgroupV1Memory = hasMemory && cgroupVersion === 1
   return [
     [
       isLimited && !hasMemory,
@@ -41,7 +41,7 @@ function memoryRows(requested: Asked, { controllers, cgroupVersion, hasSwapLimit
       { MemorySwap: -1 },
     ],
     [
-      (requested.MemorySwappiness ?? -1) >= 0 && !hasVersion1,
+      (requested.MemorySwappiness ?? -1) >= 0 && !hasCgroupV1Memory,
       `Your kernel does not support memory swappiness capabilities ${OR_NOT_MOUNTED} Memory swappiness discarded.`,
       { MemorySwappiness: null },
     ],
@@ -56,17 +56,17 @@ function memoryRows(requested: Asked, { controllers, cgroupVersion, hasSwapLimit
       {},
     ],
     [
-      (requested.KernelMemoryTCP ?? 0) > 0 && !hasVersion1,
+      (requested.KernelMemoryTCP ?? 0) > 0 && !hasCgroupV1Memory,
       `Your kernel does not support kernel memory TCP limit capabilities ${OR_NOT_MOUNTED} Limitation discarded.`,
       { KernelMemoryTCP: 0 },
     ],
     [
-      requested.OomKillDisable === true && !hasVersion1,
+      requested.OomKillDisable === true && !hasCgroupV1Memory,
       'Your kernel does not support OomKillDisable. OomKillDisable discarded.',
       { OomKillDisable: false },
     ],
     [
-      requested.OomKillDisable === true && hasVersion1 && !isLimited,
+      requested.OomKillDisable === true && hasCgroupV1Memory && !isLimited,
       'OOM killer is disabled for the container, but no memory limit is set, this can result in the system ' +
         'running out of resources.',
       {},

@@ -29,7 +29,7 @@ import type { Launched, Launcher, LogTarget } from '../../runtime/launcher.ts'
 import type { Container } from '../record/container.ts'
 import { isTask, ZERO_TIME, type ContainerRecord } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
-import { logPath, planned, readSecret, taskLogOf, validPlan } from './log-of-record.ts'
+import { logPath, planned, readSecret, taskLogOf, validPlan } from './container-log-config.ts'
 
 const JOURNAL_SOCKET = '/run/systemd/journal/socket'
 /** Time for a removed container's last output to reach a slow or restarting log server. */

@@ -51,7 +51,7 @@ export class KeptLogs {
    * resuming.
    */
   readonly #packing = new Mutex()
-  #lastNumber = 0
+  #lastFolderNumber = 0
   #isTrimming = false
 
   private constructor(options: KeptLogsOptions, archive: LogArchive) {
@@ -81,7 +81,7 @@ export class KeptLogs {
     const { settings, root, tasks } = this.#options
     const from = dirname(log.files.path)
     if (!keepsLogs(settings()) || !existsSync(from)) return
-    const folder = join(root, WAITING_FOLDER, String(++this.#lastNumber))
+    const folder = join(root, WAITING_FOLDER, String(++this.#lastFolderNumber))
     try {
       mkdirSync(dirname(folder), { recursive: true, mode: 0o700 })
       renameSync(from, folder)
@@ -175,7 +175,7 @@ export class KeptLogs {
 
   async #resume(name: string): Promise<void> {
     const folder = join(this.#options.root, WAITING_FOLDER, name)
-    this.#lastNumber = Math.max(this.#lastNumber, Number(name) || 0)
+    this.#lastFolderNumber = Math.max(this.#lastFolderNumber, Number(name) || 0)
     const log = await this.#options.logIn(folder).catch((error: unknown) => {
       this.#options.logger.error("a removed task's log is lost", { reason: messageOf(error) })
       return undefined

@@ -94,7 +94,7 @@ export class MarkReader {
   #line = -1
   #second: number
   #ns: number
-  #isError = false
+  #isStderr = false
   /** The last formatted time within `#second`, if any. Its date part is reused. */
   #time: LineTime | undefined
 
@@ -110,10 +110,10 @@ export class MarkReader {
     const marks = this.#marks
     let offset = this.#offset
     let ns = this.#ns
-    let lowest = this.#isError ? 1 : 0
+    let firstMarkByte = this.#isStderr ? 1 : 0
     // Hot loop over nearly every line of a log, so it works on local variables.
     for (let left = line - this.#line; left > 0; left--) {
-      let byte = (lowest = marks[offset++] ?? 0)
+      let byte = (firstMarkByte = marks[offset++] ?? 0)
       ns += (byte & 0x7f) >> 1
       for (let weight = 0x40; byte >= 0x80; weight *= 0x80) {
         byte = marks[offset++] ?? 0
@@ -127,8 +127,8 @@ export class MarkReader {
     this.#line = line
     this.#offset = offset
     this.#ns = ns
-    this.#isError = (lowest & 1) === 1
+    this.#isStderr = (firstMarkByte & 1) === 1
     this.#time = lineTime({ second: this.#second, ns: this.#ns }, this.#time)
-    return { time: this.#time, isError: this.#isError }
+    return { time: this.#time, isError: this.#isStderr }
   }
 }

@@ -85,8 +85,9 @@ export class LogArchive {
       signal.throwIfAborted()
       const folder = this.#folderOf(service)
       try {
-        const { segment, header } = (await this.#openSegment(folder, limits)) ?? (await this.#newSegment(folder, batch))
-        resize(folder, segment, await appendBatch(this.#path(service, segment), header, batch))
+        const { segment, header } =
+          (await this.#appendableSegment(folder, limits)) ?? (await this.#newSegment(folder, batch))
+        recordSegmentSize(folder, segment, await appendBatch(this.#path(service, segment), header, batch))
       } finally {
         if (folder.segments.length === 0) await this.#removeFolder(folder)
       }
@@ -159,7 +160,7 @@ export class LogArchive {
     this.#folders.delete(folder.service)
   }
 
-  async #openSegment(
+  async #appendableSegment(
     { service, segments }: ServiceFolder,
     { segmentBytes, segmentMs }: KeptLimits,
   ): Promise<{ readonly segment: Segment; readonly header: SegmentHeader } | undefined> {
@@ -179,7 +180,7 @@ export class LogArchive {
     await makeDirectory(join(this.#root, folder.service), 0o700)
     const header = await createSegment(this.#path(folder.service, segment), before)
     folder.segments.push(segment)
-    resize(folder, segment, header.end)
+    recordSegmentSize(folder, segment, header.end)
     return { segment, header }
   }
 
@@ -190,7 +191,7 @@ export class LogArchive {
     for (const createdMs of times.map(Number).sort((a, b) => a - b)) {
       const segment = { createdMs, bytes: 0 }
       folder.segments.push(segment)
-      resize(folder, segment, (await stat(this.#path(service, segment))).size)
+      recordSegmentSize(folder, segment, (await stat(this.#path(service, segment))).size)
     }
     if (times.length === 0) await this.#removeFolder(folder)
   }
@@ -206,7 +207,7 @@ export class LogArchive {
   }
 }
 
-function resize(folder: ServiceFolder, segment: Segment, length: number): void {
+function recordSegmentSize(folder: ServiceFolder, segment: Segment, length: number): void {
   const bytes = Math.ceil(length / DISK_BLOCK) * DISK_BLOCK
   folder.bytes += bytes - segment.bytes
   segment.bytes = bytes

@@ -17,7 +17,7 @@ export const HEADER_BYTES = SKIPPABLE_HEAD + 256
  * the text's frame and of the JSON.
  */
 export const BLOCK_PREFIX = 20
-const CHECKED_FROM = 12
+const CHECKSUMMED_FROM = 12
 
 /** How much of a container's log is stored. */
 export interface Progress {
@@ -65,7 +65,7 @@ export function encodeBlock({ task, first, last, lines, textBytes, marks, frame 
   bytes.writeUInt32LE(bytes.length - frame.length - SKIPPABLE_HEAD, 4)
   bytes.writeUInt32LE(frame.length, 12)
   bytes.writeUInt32LE(json.length, 16)
-  bytes.writeUInt32LE(crc32(bytes.subarray(CHECKED_FROM)), 8)
+  bytes.writeUInt32LE(crc32(bytes.subarray(CHECKSUMMED_FROM)), 8)
   return bytes
 }
 
@@ -89,7 +89,8 @@ export function decodeBlockMetadata(start: Buffer): BlockMetadata | undefined {
 /** Undefined for a damaged block. */
 export function decodeBlock(bytes: Buffer): StoredBlock | undefined {
   const lengths = measureBlock(bytes)
-  if (lengths?.whole !== bytes.length || crc32(bytes.subarray(CHECKED_FROM)) !== bytes.readUInt32LE(8)) return undefined
+  if (lengths?.whole !== bytes.length || crc32(bytes.subarray(CHECKSUMMED_FROM)) !== bytes.readUInt32LE(8))
+    return undefined
   const facts = decodeBlockMetadata(bytes)
   const frameAt = bytes.length - bytes.readUInt32LE(12)
   // The marks (each line's time and stream) are copied, since they are held longer than the frame.

@@ -184,8 +184,8 @@ export function stickyCookie(options: StickyOptions, path: string): StickyCookie
 }
 
 /** @throws ShoalError `invalid-spec` for an IP address, which cannot get an automatic certificate */
-export function checkCertifiable(label: Label, host: string, report: { newer(label: Label): void }): void {
-  if (host.startsWith('*.')) report.newer(label)
+export function checkCertifiable(label: Label, host: string, report: { needsNewerNodes(label: Label): void }): void {
+  if (host.startsWith('*.')) report.needsNewerNodes(label)
   if (isAddress(host))
     throw badLabelText(
       label,
@@ -194,7 +194,7 @@ export function checkCertifiable(label: Label, host: string, report: { newer(lab
     )
 }
 
-export function readSecret(label: Label, expected: string): string {
+export function readSecretName(label: Label, expected: string): string {
   const name = /^secret:([A-Za-z0-9][\w.-]{0,63})$/.exec(label.value.trim())?.[1]
   if (name === undefined) throw badValue(label, expected)
   return name

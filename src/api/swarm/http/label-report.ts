@@ -30,7 +30,7 @@ export class LabelReport {
   }
 
   /** Records a label that a node of 0.1.0 refuses or ignores. */
-  newer({ name }: Named): void {
+  needsNewerNodes({ name }: Named): void {
     this.#newer.add(name)
   }
 

@@ -45,7 +45,7 @@ function additionsOf(labels: Labels, report: LabelReport): OwnLabelSet {
           `a label of Traefik, or move all settings to shoal.http. ` +
           `Only ${ADDITIONS.join(', ')} apply to Traefik's routers`,
       )
-    report.newer({ name })
+    report.needsNewerNodes({ name })
   }
   return set
 }

@@ -13,7 +13,7 @@ const ORIGIN = /^[a-z][a-z0-9+.-]*:\/\/(?:(?:\*\.)?[\w.-]{1,253}|\[[0-9a-f:]+\])
 
 /** Reads `shoal.http.cors` and the labels that refine it. */
 export function readOwnCors(set: OwnLabelSet): Cors | undefined {
-  const label = set.requireIfRefined('cors', [
+  const label = set.parentLabel('cors', [
     'cors-methods',
     'cors-headers',
     'cors-expose',

@@ -19,7 +19,7 @@ import {
   readOwnSettings,
   readPaths,
   readProtocol,
-  readRedirect,
+  readHttpsRedirect,
   readSticky,
   readTls,
 } from './own-middlewares.ts'
@@ -58,7 +58,7 @@ function readSet(
     throw invalidSpec(
       `label ${set.prefix}port is missing; add it with the port on which the tasks listen, such as 8080`,
     )
-  const redirect = (read('redirect', readRedirect) ?? true) && tls !== 'off'
+  const redirect = (read('redirect', readHttpsRedirect) ?? true) && tls !== 'off'
   const common = { port: taskPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
   const settings = readOwnSettings(set, report)
   const transport = readOwnTransport(read, common.protocol)

@@ -12,7 +12,7 @@ import {
   readHeaderName,
   readHeaderValue,
   readPath,
-  readSecret,
+  readSecretName,
   ROUTES_MAX,
   switchOf,
   type Label,
@@ -46,7 +46,7 @@ export function readOwnSettings(set: OwnLabelSet, report: LabelReport): OwnSetti
   return {
     strip: read('strip', readPaths),
     weight: read('weight', readWeight),
-    auth: read('auth', label => ({ secret: readSecret(label, 'secret:NAME with lines of htpasswd') })),
+    auth: read('auth', label => ({ secret: readSecretName(label, 'secret:NAME with lines of htpasswd') })),
     forwardAuth: readForwardAuth(set, report),
     rate: read('rate', readRate),
     bodyMax: read('body', label => readBodySize(label, report)),
@@ -61,7 +61,7 @@ export function readOwnSettings(set: OwnLabelSet, report: LabelReport): OwnSetti
 }
 
 function readForwardAuth(set: OwnLabelSet, report: LabelReport): ForwardAuth | undefined {
-  const address = set.requireIfRefined('forward-auth', ['forward-auth-headers'])
+  const address = set.parentLabel('forward-auth', ['forward-auth-headers'])
   if (address === undefined) return undefined
   const passed = set.read('forward-auth-headers', label => listOf(label.value).map(name => readHeaderName(label, name)))
   return { address: readForwardAuthUrl(address, report), responseHeaders: passed ?? [] }
@@ -98,7 +98,7 @@ export function readChoice<Choice extends string>(label: Label, choices: readonl
   return choice
 }
 
-export function readRedirect(label: Label): boolean {
+export function readHttpsRedirect(label: Label): boolean {
   return switchOf(label) ?? readChoice(label, ['https', 'off']) === 'https'
 }
 
@@ -109,7 +109,7 @@ export function readProtocol(label: Label): HttpRoute['protocol'] {
 export function readTls(label: Label): HttpTls {
   const isOn = label.value.trim() === 'auto' || switchOf(label)
   if (isOn !== undefined) return isOn ? 'auto' : 'off'
-  return { secret: readSecret(label, 'auto, off, or secret:NAME with a certificate and its key in PEM') }
+  return { secret: readSecretName(label, 'auto, off, or secret:NAME with a certificate and its key in PEM') }
 }
 
 export function readSticky(label: Label, secure: boolean): StickyOptions | undefined {
@@ -143,11 +143,11 @@ function readBodySize(label: Label, report: LabelReport): number {
 export function readMaintenance(set: OwnLabelSet): Maintenance | undefined {
   // `maintenance-allow` may stay set while maintenance is off.
   const except = set.read('maintenance-allow', readAddresses) ?? []
-  const text = set.read('maintenance', readPage)
+  const text = set.read('maintenance', readMaintenancePage)
   return text === undefined ? undefined : { text, except }
 }
 
-function readPage(label: Label): string | undefined {
+function readMaintenancePage(label: Label): string | undefined {
   const text = label.value.trim()
   if (text === '' || switchOf(label) === false) return undefined
   if (new TextEncoder().encode(text).length > PAGE_BYTES_MAX || /[^\P{Cc}\t\r\n]/u.test(text))

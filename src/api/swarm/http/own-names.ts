@@ -54,9 +54,9 @@ export class OwnLabelSet {
    * Returns the label `name`, if set.
    * @throws ShoalError `invalid-spec` if it is absent, but this set has one of its `subOptions`
    */
-  requireIfRefined(name: Name, refining: readonly Name[]): Label | undefined {
+  parentLabel(name: Name, subOptions: readonly Name[]): Label | undefined {
     const parent = this.label(name)
-    const orphan = refining.map(each => this.label(each)).find(label => label?.name.startsWith(this.prefix) === true)
+    const orphan = subOptions.map(each => this.label(each)).find(label => label?.name.startsWith(this.prefix) === true)
     if (parent === undefined && orphan !== undefined)
       throw badLabelText(orphan, `it needs the label ${this.prefix}${name} beside it`)
     return parent
@@ -82,8 +82,10 @@ export function labelSets(labels: Labels, report: LabelReport): readonly OwnLabe
     const label = { name, value }
     const [, set, rest = name.slice(PREFIX.length)] = SET_LABEL.exec(name.slice(PREFIX.length)) ?? []
     checkName(label, rest)
-    if (set !== undefined || !(isHeader(rest) || NAMES_IN_0_1_0.some(known => known === rest))) report.newer(label)
-    if (switchOf(label) !== undefined && SWITCHES_IN_0_1_0.get(rest)?.test(value.trim()) === false) report.newer(label)
+    if (set !== undefined || !(isHeader(rest) || NAMES_IN_0_1_0.some(known => known === rest)))
+      report.needsNewerNodes(label)
+    if (switchOf(label) !== undefined && SWITCHES_IN_0_1_0.get(rest)?.test(value.trim()) === false)
+      report.needsNewerNodes(label)
     if (set === undefined) common.set(rest, label)
     else named.set(set, (named.get(set) ?? new Map<string, Label>()).set(rest, label))
     if (named.size > SETS_MAX) throw badLabelText(label, `a service has at most ${SETS_MAX} named sets of routes`)

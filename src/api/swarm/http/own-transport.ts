@@ -6,7 +6,7 @@ import {
   badValue,
   isAddress,
   readHost,
-  readSecret,
+  readSecretName,
   readSwitch,
   switchOf,
   type Label,
@@ -37,7 +37,8 @@ export function readOwnTransport(
     serverName: read('server-name', label => readServerName(label, protocol, protocolLabel)),
     verify: read(
       'verify',
-      label => switchOf(label) ?? { secret: readSecret(label, 'true, false, or secret:NAME with an authority in PEM') },
+      label =>
+        switchOf(label) ?? { secret: readSecretName(label, 'true, false, or secret:NAME with an authority in PEM') },
     ),
   }
   const given = Object.entries(all).filter(([, value]) => value !== undefined)

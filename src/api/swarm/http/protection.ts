@@ -36,10 +36,10 @@ export interface RoutingState {
 export function findExposure(
   before: RoutingState,
   after: RoutingState,
-  routes: ServiceRoutes,
+  routeCache: ServiceRoutes,
   isRollback: boolean,
 ): string | undefined {
-  const [old, next] = [servedByKey(before, routes), servedByKey(after, routes)]
+  const [old, next] = [servedByKey(before, routeCache), servedByKey(after, routeCache)]
   const permittingIds = new Set(isRollback ? [] : after.services.filter(permitsExposure).map(({ id }) => id))
   const claims = [...next.values()].flat()
   const added = claims.filter(({ route }) => !old.has(routeKey(route)))
@@ -63,10 +63,12 @@ export function findExposure(
     }
   }
   const alreadyFlaggedIds = new Set(
-    before.services.filter(each => internalLabel(each, before.cluster, routes)).map(({ id }) => id),
+    before.services.filter(each => internalTraefikLabel(each, before.cluster, routeCache)).map(({ id }) => id),
   )
   for (const service of after.services) {
-    const label = alreadyFlaggedIds.has(service.id) ? undefined : internalLabel(service, after.cluster, routes)
+    const label = alreadyFlaggedIds.has(service.id)
+      ? undefined
+      : internalTraefikLabel(service, after.cluster, routeCache)
     if (label !== undefined)
       return `service ${service.spec?.annotations?.name ?? ''}: ${Object.values(internalNote(label)).join('; ')}`
   }
@@ -77,10 +79,10 @@ export function findExposure(
 export function protectionNotes(
   service: Service,
   cluster: Cluster | undefined,
-  routes: ServiceRoutes,
+  routeCache: ServiceRoutes,
 ): readonly Note[] {
-  const label = internalLabel(service, cluster, routes)
-  const served = routes.served(service, cluster)
+  const label = internalTraefikLabel(service, cluster, routeCache)
+  const served = routeCache.served(service, cluster)
   const notes = [
     ...(label === undefined ? [] : [internalNote(label)]),
     ...bypassNotes(service, served),
@@ -131,12 +133,16 @@ function internalNote(label: string): Note {
 }
 
 /** The label that assigns a served, unguarded service to an internal Traefik. */
-function internalLabel(service: Service, cluster: Cluster | undefined, routes: ServiceRoutes): string | undefined {
+function internalTraefikLabel(
+  service: Service,
+  cluster: Cluster | undefined,
+  routeCache: ServiceRoutes,
+): string | undefined {
   const labels = service.spec?.annotations?.labels ?? {}
   const isUnprotected = (route: HttpRoute): boolean => guardsOf([{ route }]).length === 0 && !isWwwRedirect(route)
   if (
     !hasHttpIngress(cluster) ||
-    !routes.served(service, cluster).some(isUnprotected) ||
+    !routeCache.served(service, cluster).some(isUnprotected) ||
     hasOwnHost(labels) ||
     permitsExposure(service)
   )
@@ -154,9 +160,9 @@ function permitsExposure({ spec }: Service): boolean {
 /** The claims (a service and its route) that are served once all services are ready, grouped by host and path. */
 function servedByKey(
   { cluster, services }: RoutingState,
-  routes: ServiceRoutes,
+  routeCache: ServiceRoutes,
 ): ReadonlyMap<string, readonly Claim[]> {
-  const claimants = hasHttpIngress(cluster) ? services.map(service => routes.claimant(service, cluster)) : []
+  const claimants = hasHttpIngress(cluster) ? services.map(service => routeCache.claimant(service, cluster)) : []
   return groupBy(settleRoutes(claimants).served, ({ route }) => routeKey(route))
 }
 

@@ -63,19 +63,19 @@ export function certificateKey({ host }: HttpRoute): string {
 }
 
 /** When a service got a route or certificate. `laterMs` lists only those that it got after `sinceMs`. */
-export function timeOf({ sinceMs, laterMs }: RouteTimes, key: string): number {
+export function claimedAtMs({ sinceMs, laterMs }: RouteTimes, key: string): number {
   return laterMs[key] ?? sinceMs
 }
 
 /** Updates the times since when a service has had each route: new routes get `nowMs`, and existing ones keep theirs. */
-export function changedTimes(
+export function updatedClaimTimes(
   times: RouteTimes,
   before: readonly HttpRoute[],
   after: readonly HttpRoute[],
   nowMs: number,
 ): RouteTimes {
   const had = new Set(before.flatMap(keysOf))
-  const all = after.flatMap(keysOf).map(key => [key, had.has(key) ? timeOf(times, key) : nowMs] as const)
+  const all = after.flatMap(keysOf).map(key => [key, had.has(key) ? claimedAtMs(times, key) : nowMs] as const)
   return { sinceMs: times.sinceMs, laterMs: Object.fromEntries(all.filter(([, atMs]) => atMs > times.sinceMs)) }
 }
 

@@ -5,12 +5,12 @@ import { dashboardOf, dashboardRoutes } from './dashboard-route.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { targetPorts } from './ingress-settings.ts'
 import { readHttpRoutes } from './read-http-routes.ts'
-import { changedTimes, takesFromLabel } from './route-conflicts.ts'
+import { updatedClaimTimes, takesFromLabel } from './route-conflicts.ts'
 import type { Claimant } from './settle-routes.ts'
 import { isExposedByDefault, isHidden } from './traefik/exposure.ts'
 
 /** A time later than any stored one, for a change that is not stored yet. */
-export const NOT_YET_MS = Number.MAX_SAFE_INTEGER
+export const UNCOMMITTED_TIME_MS = Number.MAX_SAFE_INTEGER
 
 /** Parses the HTTP routes in services' labels, and caches the result for each spec. */
 export class ServiceRoutes {
@@ -64,19 +64,19 @@ export class ServiceRoutes {
     const routes = this.served(next, cluster)
     if (routes.length === 0) return rest
     const times = this.#timesOf(before, cluster)
-    return { ...rest, routeTimes: changedTimes(times, this.served(before, cluster), routes, nowMs) }
+    return { ...rest, routeTimes: updatedClaimTimes(times, this.served(before, cluster), routes, nowMs) }
   }
 
   /** Version 0.1.0 stored no route times, so they are estimated from the service's creation and last update. */
   #timesOf(service: Service, cluster: Cluster | undefined): RouteTimes {
     const { routeTimes, meta, previousSpec, updateStatus } = service
     if (routeTimes !== undefined) return routeTimes
-    const created = { sinceMs: meta?.createdAtMs ?? NOT_YET_MS, laterMs: {} }
+    const created = { sinceMs: meta?.createdAtMs ?? UNCOMMITTED_TIME_MS, laterMs: {} }
     const routes = this.served(service, cluster)
     // An automatic rollback leaves no previous spec.
     const isChanged = previousSpec !== undefined || updateStatus?.state.startsWith('rollback') === true
     if (!isChanged || routes.length === 0) return created
     const changedMs = updateStatus?.startedAtMs || (meta?.updatedAtMs ?? 0)
-    return changedTimes(created, this.served({ spec: previousSpec }, cluster), routes, changedMs)
+    return updatedClaimTimes(created, this.served({ spec: previousSpec }, cluster), routes, changedMs)
   }
 }

@@ -7,7 +7,7 @@ import {
   conflictText,
   routeKey,
   takesOver,
-  timeOf,
+  claimedAtMs,
   type RoutedService,
 } from './route-conflicts.ts'
 
@@ -97,11 +97,11 @@ function holderOf(claims: readonly Claim[], wildcard: readonly Claim[]): Claim {
   const [first] = claims as [Claim]
   const [wildcardHolder] = wildcard
   if (wildcardHolder === undefined || sourceOf(wildcardHolder.route) === sourceOf(first.route)) return first
-  const sinceMs = timeOf(first.service.times, certificateKey(first.route))
+  const sinceMs = claimedAtMs(first.service.times, certificateKey(first.route))
   const prefixes = claims.flatMap(({ route }) => (route.exact === true ? [] : [normalPath(route.path)]))
   const wasWildcardFirst = wildcard.some(
     ({ service: { times }, route }) =>
-      Math.max(timeOf(times, routeKey(route)), timeOf(times, certificateKey(route))) < sinceMs &&
+      Math.max(claimedAtMs(times, routeKey(route)), claimedAtMs(times, certificateKey(route))) < sinceMs &&
       !prefixes.some(prefix => normalPath(route.path).startsWith(prefix)),
   )
   return wasWildcardFirst ? wildcardHolder : first
@@ -114,7 +114,7 @@ function sourceOf({ tls }: HttpRoute): string {
 
 function oldestFirst(claims: readonly Claim[], keyOf: (route: HttpRoute) => string): readonly Claim[] {
   return claims
-    .map(claim => ({ claim, id: claim.service.id, atMs: timeOf(claim.service.times, keyOf(claim.route)) }))
+    .map(claim => ({ claim, id: claim.service.id, atMs: claimedAtMs(claim.service.times, keyOf(claim.route)) }))
     .sort((a, b) => a.atMs - b.atMs || (a.id < b.id ? -1 : Number(a.id > b.id)))
     .map(({ claim }) => claim)
 }

@@ -55,7 +55,7 @@ export function readImagePolicy(spec: ServiceSpec | undefined): ImagePolicy | un
  * The version range within which a service's image is updated automatically; undefined unless `shoal.update` is just a
  * range.
  */
-export function updatedRangeIn(labels: Labels): string | undefined {
+export function autoUpdateRangeIn(labels: Labels): string | undefined {
   const read = orReason(() => ({ range: rangeOf(labels[IMAGE_POLICY_LABEL]?.trim().toLowerCase() ?? '', labels) }))
   return typeof read === 'string' ? undefined : read.range
 }

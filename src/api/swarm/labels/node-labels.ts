@@ -6,7 +6,7 @@ const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'datacenter', 'regio
 /** Marks the node on which `shoal machine patch` is installing system updates: "AVAILABILITY,TIME". */
 export const PATCH_LABEL = 'shoal.patch'
 /** A patch that has taken longer than this counts as interrupted. */
-export const PATCH_MS = 3_600_000
+export const PATCH_TIMEOUT_MS = 3_600_000
 
 export interface Zone {
   readonly label: string

@@ -11,25 +11,25 @@ import {
   volumeLabels,
 } from './volume-labels.ts'
 
-const NEAR_PREFIX = /^\s*shoal[._-]volumes?[._-]/i
+const LOOKS_LIKE_VOLUME_LABEL = /^\s*shoal[._-]volumes?[._-]/i
 
 /** Labels of volumes that are invalid, or ask for copies that would never be made. */
 export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   const service = { spec }
   const serviceLabels = volumeLabels(spec.annotations?.labels)
-  const plain = plainVolumeMounts(service, spec.task)
+  const stickyCandidates = plainVolumeMounts(service, spec.task)
   const labelNeedingStickyVolume = (labels: Labels): string | undefined =>
     Object.keys(labels).find(
       key => key !== FOLLOW_LABEL && !(key === SINGLE_WRITER_LABEL && allowsSeveralWriters(labels)),
     )
-  const problems = [serviceLabels, ...plain.map(mount => mountSettings(service, mount))]
-    .slice(plain.length === 0 ? 0 : 1)
+  const problems = [serviceLabels, ...stickyCandidates.map(mount => mountSettings(service, mount))]
+    .slice(stickyCandidates.length === 0 ? 0 : 1)
     .map(labels => orReason(() => readVolumeSettings(labels)))
     .filter(settings => typeof settings === 'string')
   const isStickyMount = (mount: Mount): boolean =>
-    plain.includes(mount) && isSticky({ spec, hasStickyVolumes: true }, mount)
+    stickyCandidates.includes(mount) && isSticky({ spec, hasStickyVolumes: true }, mount)
   const ineffective = [
-    ...(plain.some(isStickyMount) ? [] : [serviceLabels]),
+    ...(stickyCandidates.some(isStickyMount) ? [] : [serviceLabels]),
     ...(spec.task?.container?.mounts ?? [])
       .filter(mount => !isStickyMount(mount))
       .map(m => volumeLabels(m.volume?.labels)),
@@ -37,7 +37,7 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   return [
     ...problems,
     ...Object.keys(spec.annotations?.labels ?? {})
-      .filter(label => NEAR_PREFIX.test(label) && !label.startsWith(VOLUME_LABEL_PREFIX))
+      .filter(label => LOOKS_LIKE_VOLUME_LABEL.test(label) && !label.startsWith(VOLUME_LABEL_PREFIX))
       .map(label => `label ${label} is unknown; those of volumes begin with ${VOLUME_LABEL_PREFIX}`),
     // Other misplaced labels only get a warning. These are errors, because missing backups are noticed too late.
     ...misplacedLabels(spec)

@@ -14,9 +14,13 @@ export interface Caches {
 }
 
 /** @throws `bad-usage` */
-export function readCaches(context: Pick<CliContext, 'stderr'>, flags: BuildFlags, isInline: boolean): Caches {
+export function readCaches(
+  context: Pick<CliContext, 'stderr'>,
+  flags: BuildFlags,
+  exportsInlineCache: boolean,
+): Caches {
   const exports = flags['cache-to'].flatMap(text => parseCacheLocations('cache-to', text))
-  if (isInline && !exports.some(({ type }) => type === 'inline')) exports.push({ type: 'inline', attrs: {} })
+  if (exportsInlineCache && !exports.some(({ type }) => type === 'inline')) exports.push({ type: 'inline', attrs: {} })
   const imports = flags['cache-from']
     .flatMap(text => parseCacheLocations('cache-from', text))
     .flatMap(place => {
@@ -49,8 +53,8 @@ function parseCacheLocations(flag: 'cache-from' | 'cache-to', text: string): rea
 }
 
 /** Adds the exported cache manifest to the index.json of each local cache folder. */
-export function indexCaches({ exports }: Caches, answer: Readonly<Record<string, string>>): void {
-  const manifest = answer['cache.manifest']
+export function indexCaches({ exports }: Caches, exporterResponse: Readonly<Record<string, string>>): void {
+  const manifest = exporterResponse['cache.manifest']
   if (manifest === undefined) return
   for (const { type, attrs } of exports)
     if (type === 'local')

@@ -75,10 +75,14 @@ function readHosts(text: string, hostGateway: string): readonly string[] {
 
 /** The attributes of each attestation, by its type. */
 function attestations(flags: BuildFlags, environment: Environment, worker: BuildWorker): Options {
-  const short = (type: string, text = ''): string =>
+  const expandShorthand = (type: string, text = ''): string =>
     text === '' ? '' : `type=${type},${isTrue(text) || isFalse(text) ? `disabled=${isFalse(text)}` : text}`
   const found = new Map<string, string | undefined>()
-  for (const text of [...flags.attest, short('provenance', flags.provenance), short('sbom', flags.sbom)]) {
+  for (const text of [
+    ...flags.attest,
+    expandShorthand('provenance', flags.provenance),
+    expandShorthand('sbom', flags.sbom),
+  ]) {
     if (text === '') continue
     const { type, attrs } = parseTypedAttributes('attest', text)
     if (found.has(type)) throw badValue('attest', text, `${type} is given twice`)

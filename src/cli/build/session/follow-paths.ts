@@ -24,15 +24,15 @@ export function followPaths(root: BytePath, paths: readonly string[]): readonly 
     const parts = path === '' ? [] : path.split('/')
     let folders = ['']
     for (const [at, part] of parts.entries()) {
-      const places = folders.flatMap(folder => entriesMatching(root, folder, part))
-      const targets = places.map(place => targetOf(root, place))
-      for (const [index, place] of places.entries()) {
+      const entryPaths = folders.flatMap(folder => entriesMatching(root, folder, part))
+      const targets = entryPaths.map(entryPath => targetOf(root, entryPath))
+      for (const [index, entryPath] of entryPaths.entries()) {
         const target = targets[index]
         if (target === undefined) continue
-        patterns.add(escaped(place))
+        patterns.add(escaped(entryPath))
         follow(posix.join(escaped(target), ...parts.slice(at + 1)), links + 1)
       }
-      folders = places.filter((_place, index) => targets[index] === undefined)
+      folders = entryPaths.filter((_place, index) => targets[index] === undefined)
     }
     patterns.add(path)
   }
@@ -50,10 +50,10 @@ function entriesMatching(root: BytePath, folder: string, part: string): readonly
 }
 
 /** The target of a symlink, resolved within the root; undefined if the path is not a symlink. */
-function targetOf(root: BytePath, place: string): string | undefined {
-  const path = fsPathOf(root, bytePathOf(place))
+function targetOf(root: BytePath, entryPath: string): string | undefined {
+  const path = fsPathOf(root, bytePathOf(entryPath))
   const text = unlessMissing(() => (lstatSync(path).isSymbolicLink() ? withSlashes(readlinkSync(path)) : undefined))
-  return text === undefined ? undefined : posix.resolve('/', posix.dirname(place), text)
+  return text === undefined ? undefined : posix.resolve('/', posix.dirname(entryPath), text)
 }
 
 /** Escapes a path for use as a literal pattern, including a leading "!" and surrounding whitespace. */

@@ -8,7 +8,7 @@ import { splitRemotePath } from '../../copy/copy-files.ts'
 import { containersOf, firstContainerOf } from '../../service/service-names.ts'
 import { isStopped } from '../../service/stopped.ts'
 import { nameInFile, stackServices } from '../../stack/stack-services.ts'
-import { OUTPUT_SWITCH } from '../../up/compose-flags.ts'
+import { IGNORED_OUTPUT_FLAG } from '../../up/compose-flags.ts'
 import { changedContext } from '../../up/connection.ts'
 import { CONTAINER_COPY } from '../container/copy.ts'
 import { CONTAINER_EXEC } from '../container/exec.ts'
@@ -71,7 +71,7 @@ export const COMPOSE_RUN = command({
       name: 'leave it out; shoal task ls shows the name',
       'remove-orphans': 'use shoal up --remove-orphans',
     }),
-    ...{ 'quiet-build': OUTPUT_SWITCH, 'quiet-pull': OUTPUT_SWITCH },
+    ...{ 'quiet-build': IGNORED_OUTPUT_FLAG, 'quiet-pull': IGNORED_OUTPUT_FLAG },
     build: toggle('Build the image first'),
     'env-from-file': texts('Read environment variables from a file, one NAME=VALUE per line', { value: 'file' }),
     quiet: toggle('Do not show progress or notes', { short: 'q' }),

@@ -5,10 +5,10 @@ import { command } from '../../command/command.ts'
 import { text, texts, toggle, unsupported } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { isLive, newest } from '../../service/service-progress.ts'
+import { isLive, lastUpdatedTask } from '../../service/service-progress.ts'
 import { isStopped } from '../../service/stopped.ts'
 import { stackFilter, nameInFile } from '../../stack/stack-services.ts'
-import { OUTPUT_SWITCH } from '../../up/compose-flags.ts'
+import { IGNORED_OUTPUT_FLAG } from '../../up/compose-flags.ts'
 import { portsOf } from '../../up/show-plan.ts'
 import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
 
@@ -30,7 +30,7 @@ export const COMPOSE_PS = command({
     all: toggle('Also list stopped replicas', { short: 'a' }),
     ...unsupported({ orphans: 'leave it out, or name the services to list' }),
     filter: texts('The same as --status, as status=STATE', { isHidden: true }),
-    'no-trunc': OUTPUT_SWITCH,
+    'no-trunc': IGNORED_OUTPUT_FLAG,
     status: texts('Only list containers in this state: created, running or exited', { value: 'state' }),
     format: text(FORMAT_HELP),
     quiet: toggle('Only show the IDs of containers', { short: 'q' }),
@@ -85,7 +85,7 @@ function currentTasks({ ID, Spec }: Service, all: readonly Task[], withEnded: bo
   return [...new Set(serviceTasks.map(slotOf))].flatMap(slot => {
     const tasks = serviceTasks.filter(task => slotOf(task) === slot)
     const live = tasks.filter(isLive)
-    return live.length > 0 || !withEnded ? live : (newest(tasks) ?? [])
+    return live.length > 0 || !withEnded ? live : (lastUpdatedTask(tasks) ?? [])
   })
 }
 

@@ -4,7 +4,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { printProgress } from '../../output/progress-lines.ts'
-import { refuseTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
+import { refuseContentTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
 import { encodeCredentials } from '../../registry/credential-store.ts'
 import { platformQuery } from '../../registry/platform-query.ts'
 import { fullName, pullImage, storedCredentials } from '../../registry/pull-image.ts'
@@ -21,7 +21,7 @@ export const IMAGE_PULL = command({
     quiet: toggle('Do not show progress, only print the image name', { short: 'q' }),
   },
   run: async (context, { words: [image = ''], flags, given }) => {
-    refuseTrust(context, flags['disable-content-trust'], given)
+    refuseContentTrust(context, flags['disable-content-trust'], given)
     const { tag, digest } = parseReference(image)
     const isBareName = tag === undefined && digest === undefined
     if (flags['all-tags'] && !isBareName) throw badUsage("tag can't be used with --all-tags/-a")
@@ -46,7 +46,7 @@ export const IMAGE_PUSH = command({
     quiet: toggle('Do not show progress, only print the image name', { short: 'q' }),
   },
   run: async (context, { words: [image = ''], flags, given }) => {
-    refuseTrust(context, flags['disable-content-trust'], given)
+    refuseContentTrust(context, flags['disable-content-trust'], given)
     const { repository, tag, digest } = parseReference(image)
     const isAll = flags['all-tags']
     if (isAll && tag !== undefined) throw badUsage("tag can't be used with --all-tags/-a")

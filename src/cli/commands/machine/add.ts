@@ -5,7 +5,7 @@ import { createMachines, describeBilled } from '../../../machine/create-machines
 import { SSH_DRIVER } from '../../../machine/drivers/driver-table.ts'
 import { KnownMachines } from '../../../machine/known-machines.ts'
 import { machineProblem, throwIfProblems, type MachineDeps } from '../../../machine/machine-deps.ts'
-import { orderMachines, type Orders } from '../../../machine/order-machines.ts'
+import { prepareOrders, type Orders } from '../../../machine/order-machines.ts'
 import { Logins } from '../../../machine/ssh/ssh-host.ts'
 import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
 import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
@@ -57,7 +57,7 @@ export const MACHINE_ADD = command({
       if (driver !== SSH_DRIVER) {
         const request = { ...options, driver, role, options: driverOptions(flags), keyFile: flags['ssh-key'] }
         // Ordering only runs checks and gets price quotes. Nothing is created before `createMachines`.
-        orders = await orderMachines(newNames(input, deps), request, deps)
+        orders = await prepareOrders(newNames(input, deps), request, deps)
         if (flags.check) return print(context, CHECK_PASSED_MESSAGE)
       }
       const machines = await (orders ? createMachines(orders, logins, deps) : logIn(input, logins, deps))

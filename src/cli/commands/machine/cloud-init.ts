@@ -1,5 +1,5 @@
 import { cloudInit, downloadsOf, type CloudInitOptions } from '../../../machine/cloud-init.ts'
-import { openManager } from '../../../machine/cluster.ts'
+import { connectToManager } from '../../../machine/cluster.ts'
 import { KnownMachines } from '../../../machine/known-machines.ts'
 import { Release } from '../../../machine/release/release.ts'
 import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
@@ -55,7 +55,7 @@ async function readJoin(
 ): Promise<CloudInitOptions['join']> {
   const known = new KnownMachines(context.environment)
   const cluster = requestedCluster ?? onlyCluster(known)
-  await using manager = await openManager(cluster, known.membersOf(cluster), machineDeps(context))
+  await using manager = await connectToManager(cluster, known.membersOf(cluster), machineDeps(context))
   const [{ JoinTokens }, nodes] = [await manager.api().get('/swarm'), await manager.api().get('/nodes')]
   return {
     token: (role === 'manager' ? JoinTokens?.Manager : JoinTokens?.Worker) ?? '',

@@ -2,7 +2,7 @@ import type { Node, NodeSpec } from '../../../api/engine/swarm-json.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { awaitDrain } from '../../../features/volumes/cli/await-moves.ts'
+import { awaitVolumesDrained } from '../../../features/volumes/cli/await-moves.ts'
 import { planNodes } from '../../../machine/stranded-services.ts'
 import { confirm } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
@@ -54,7 +54,7 @@ export const NODE_UPDATE = command({
     await updateNode(context, node, spec)
     print(context, ref)
     if (flags.detach || spec.Availability !== 'drain') return
-    await awaitDrain(context, node.ID ?? '')
+    await awaitVolumesDrained(context, node.ID ?? '')
     await awaitEmpty(context, node.ID ?? '')
   },
 })

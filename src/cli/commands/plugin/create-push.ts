@@ -9,7 +9,7 @@ import { toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { packPath } from '../../copy/pack-path.ts'
 import { printProgress } from '../../output/progress-lines.ts'
-import { refuseTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
+import { refuseContentTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
 import { encodeCredentials } from '../../registry/credential-store.ts'
 import { storedCredentials } from '../../registry/pull-image.ts'
 import { pluginPath } from './plugin-path.ts'
@@ -36,7 +36,7 @@ export const PLUGIN_PUSH = command({
   words: [1, 1],
   flags: TRUST_FLAGS,
   run: async (context, { words: [name = ''], flags, given }) => {
-    refuseTrust(context, flags['disable-content-trust'], given)
+    refuseContentTrust(context, flags['disable-content-trust'], given)
     const stream = await context.api().stream('POST', `${pluginPath(pluginName(name))}/push`, {
       headers: { 'x-registry-auth': encodeCredentials(await storedCredentials(context, name)) },
       signal: context.signal,

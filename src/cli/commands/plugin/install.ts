@@ -5,7 +5,7 @@ import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { printProgress } from '../../output/progress-lines.ts'
-import { refuseTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
+import { refuseContentTrust, TRUST_FLAGS } from '../../registry/content-trust.ts'
 import { encodeCredentials } from '../../registry/credential-store.ts'
 import { storedCredentials } from '../../registry/pull-image.ts'
 import { pluginPath } from './plugin-path.ts'
@@ -21,7 +21,7 @@ export const PLUGIN_INSTALL = command({
   words: [1],
   flags: { alias: text('Local name of the plugin'), disable: toggle('Do not enable the plugin'), ...PULL_FLAGS },
   run: async (context, { words: [remote = '', ...settings], flags, given }) => {
-    refuseTrust(context, flags['disable-content-trust'], given)
+    refuseContentTrust(context, flags['disable-content-trust'], given)
     const api = context.api()
     const query = { remote, name: flags.alias }
     const path = pluginPath(await pullPlugin(context, '/plugins/pull', query, flags['grant-all-permissions']))
@@ -43,7 +43,7 @@ export const PLUGIN_UPGRADE = command({
   words: [1, 2],
   flags: { ...PULL_FLAGS, 'skip-remote-check': toggle('Do not ask when REMOTE differs from the installed reference') },
   run: async (context, { words: [name = '', asked], flags, given }) => {
-    refuseTrust(context, flags['disable-content-trust'], given)
+    refuseContentTrust(context, flags['disable-content-trust'], given)
     const { Name, Enabled, PluginReference } = await context.api().get(`${pluginPath(name)}/json`)
     if (Enabled)
       throw new ShoalError(

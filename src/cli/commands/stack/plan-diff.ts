@@ -5,7 +5,7 @@ import { planRequest } from '../../stack/deploy-to-shoal.ts'
 import { savePlan } from '../../stack/plan-file.ts'
 import { formatChanges } from '../../stack/show-changes.ts'
 import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
-import { FILE_FLAGS, readRequest, revisionNumber, showPlan, TEXT_FORMAT } from './stack-input.ts'
+import { FILE_FLAGS, readRequest, revisionNumber, showPlan, PLAN_FORMAT_HELP } from './stack-input.ts'
 
 export const STACK_PLAN = command({
   usage: '[OPTIONS] STACK',
@@ -13,7 +13,7 @@ export const STACK_PLAN = command({
   words: [1, 1],
   flags: {
     ...FILE_FLAGS,
-    format: text(TEXT_FORMAT),
+    format: text(PLAN_FORMAT_HELP),
     out: text("Save the plan to a file for 'stack deploy --plan'; it contains the data of secrets", { value: 'file' }),
     prune: toggle('Remove services that the stack file no longer has'),
   },
@@ -32,7 +32,7 @@ export const STACK_DIFF = command({
   usage: '[OPTIONS] STACK [FROM [TO]]',
   examples: ['shoal stack diff shop 2 3', 'shoal stack diff -c compose.yaml shop'],
   words: [1, 3],
-  flags: { ...FILE_FLAGS, format: text(TEXT_FORMAT) },
+  flags: { ...FILE_FLAGS, format: text(PLAN_FORMAT_HELP) },
   run: async (context, { words, flags }) => {
     const [name = '', from, to] = words
     if (flags['compose-file'].length > 0) {

@@ -14,7 +14,7 @@ import { pinRequest } from '../../stack/pin-request.ts'
 
 /** Exit status when there are changes; 0 is for none, 1 for an error. */
 const EXIT_CHANGES = 2
-export const TEXT_FORMAT = 'Output format: text or json'
+export const PLAN_FORMAT_HELP = 'Output format: text or json'
 export const FILE_FLAGS = {
   ...STACK_FILE_FLAGS,
   ...PAUSE_FLAG,

@@ -30,7 +30,9 @@ const contexts: Shape<TextMap> = {
       name,
       context.read({ kind: 'scalar', value, source: value, place: tree.place }, path, reader) ?? '',
     ])
-    return read === undefined ? undefined : reader.places.keep(Object.fromEntries(resolved), reader.places.of(read))
+    return read === undefined
+      ? undefined
+      : reader.places.withPositions(Object.fromEntries(resolved), reader.places.of(read))
   },
 }
 

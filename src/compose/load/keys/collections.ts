@@ -4,7 +4,7 @@ import type { KeyPath } from '../../model.ts'
 import { foreignCharacter } from '../yaml/foreign-character.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
 import type { Tree } from '../yaml/tree.ts'
-import type { Note, Places } from './places.ts'
+import type { SourceInfo, Places } from './places.ts'
 import { isText, text } from './scalars.ts'
 import { refuse, type Reader, type Shape } from './shape.ts'
 
@@ -25,7 +25,7 @@ export function object<T extends object>(keys: Keys<T>, { isLenient = false } = 
     read(tree, path, reader) {
       if (tree.kind !== 'map') return refuse(tree, path, reader, 'a mapping')
       const value: Record<string, unknown> = {}
-      const notes = new Map<string, Note>()
+      const notes = new Map<string, SourceInfo>()
       for (const { key, place, value: member } of tree.entries) {
         const shape = shapes.get(key)
         if (shape === undefined) {
@@ -40,7 +40,7 @@ export function object<T extends object>(keys: Keys<T>, { isLenient = false } = 
         if (read !== undefined) value[key] = read
         notes.set(key, { ...notes.get(key), place })
       }
-      return reader.places.keep(value, notes) as T
+      return reader.places.withPositions(value, notes) as T
     },
     merge: (earlier, later, places) =>
       mergeObjects(earlier as AnyObject, later as AnyObject, places, key => shapes.get(key)) as T,
@@ -60,7 +60,7 @@ function readMember(
   tree: Tree,
   path: KeyPath,
   reader: Reader,
-  notes: Map<string, Note>,
+  notes: Map<string, SourceInfo>,
 ): unknown {
   if (tree.tag !== undefined && reader.honorsMergeTags) {
     reader.markComposeOnly()
@@ -89,7 +89,7 @@ export function mergeObjects(
     if (before === undefined || tag === 'override') return [[key, after]]
     return [[key, shapeOf(key)?.merge?.(before, after, places) ?? after]]
   })
-  return places.keep(Object.fromEntries(members), new Map([...places.of(earlier), ...laterNotes]))
+  return places.withPositions(Object.fromEntries(members), new Map([...places.of(earlier), ...laterNotes]))
 }
 
 /**
@@ -104,7 +104,7 @@ export function named<T>(
     read(tree, path, reader) {
       if (tree.kind !== 'map') return refuse(tree, path, reader, 'a mapping')
       const members: [string, T][] = []
-      const notes = new Map<string, Note>()
+      const notes = new Map<string, SourceInfo>()
       for (const { key, place, value: member } of tree.entries) {
         const isBad = !names.test(key)
         if (isBad && key.startsWith('x-')) continue
@@ -114,12 +114,12 @@ export function named<T>(
         const isNull = member.kind === 'scalar' && member.value === null && member.tag === undefined
         const read =
           isNull && shape.isNullable === true
-            ? reader.places.keep({} as T & object, new Map())
+            ? reader.places.withPositions({} as T & object, new Map())
             : (readMember(shape, member, [...path, key], reader, notes) as T | undefined)
         if (read !== undefined) members.push([key, read])
         notes.set(key, { ...notes.get(key), place })
       }
-      return reader.places.keep(Object.fromEntries(members), notes)
+      return reader.places.withPositions(Object.fromEntries(members), notes)
     },
     merge: (earlier, later, places) => mergeObjects(earlier, later, places, () => shape) as Named<T>,
     write: value =>
@@ -144,7 +144,7 @@ export function list<T>(
         value: shape.read(item, [...path, index], reader),
         place: item.place,
       }))
-      return deduplicate(keepList(members, reader.places), reader, key)
+      return deduplicate(listWithPositions(members, reader.places), reader, key)
     },
     merge: (earlier, later, places) => joinLists(earlier, later, places, key),
     write: value => value.map(member => shape.write?.(member) ?? member),
@@ -152,12 +152,12 @@ export function list<T>(
 }
 
 /** Builds a list of valid items with their positions. */
-export function keepList<T>(
-  members: readonly ({ readonly value: T | undefined } & Note)[],
+export function listWithPositions<T>(
+  members: readonly ({ readonly value: T | undefined } & SourceInfo)[],
   places: Places,
 ): readonly T[] {
-  const read = members.filter((member): member is { readonly value: T } & Note => member.value !== undefined)
-  return places.keep(
+  const read = members.filter((member): member is { readonly value: T } & SourceInfo => member.value !== undefined)
+  return places.withPositions(
     read.map(member => member.value),
     new Map(read.map(({ place }, index) => [index, { place }])),
   )
@@ -175,7 +175,7 @@ export function joinLists<T>(
   const byKey = new Map(members.map((member, index) => [key === undefined ? index : key(member.value), member]))
   const joined = [...byKey.values()]
   const notes = joined.flatMap(({ note }, index) => (note === undefined ? [] : [[index, note] as const]))
-  return places.keep(
+  return places.withPositions(
     joined.map(member => member.value),
     new Map(notes),
   )
@@ -210,11 +210,11 @@ export const textOrTexts: Shape<Texts> = {
   ...texts,
   read: (tree, path, reader) =>
     isText(tree)
-      ? keepList([{ value: text.read(tree, path, reader), place: tree.place }], reader.places)
+      ? listWithPositions([{ value: text.read(tree, path, reader), place: tree.place }], reader.places)
       : texts.read(tree, path, reader),
 }
 /** A list that later files replace instead of extending. */
-export function replaced<T>(shape: Shape<T>): Shape<T> {
+export function replacedOnMerge<T>(shape: Shape<T>): Shape<T> {
   return { ...shape, merge: undefined }
 }
 

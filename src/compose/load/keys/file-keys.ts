@@ -56,7 +56,7 @@ function externalOr<T extends MaybeExternal>(keys: Keys<T>, forbiddenIfExternal:
         if (value[key] !== undefined)
           reader.fault(tree.place, path, `it exists already, by "external", so "${String(key)}" says nothing of it`)
       const name = external?.name ?? value.name ?? String(path.at(-1))
-      return reader.places.keep({ ...value, name, external: true }, notes)
+      return reader.places.withPositions({ ...value, name, external: true }, notes)
     },
   }
 }

@@ -2,7 +2,7 @@ import type { FileReferenceModel, Named, Texts, UlimitModel } from '../../model-
 import type { AttachmentModel, DependencyModel, DeviceModel } from '../../model-service.ts'
 import type { DeviceRequestModel } from '../../model-deploy.ts'
 import type { MapTree, Tree } from '../yaml/tree.ts'
-import { keepList, list, named, object, textOrTexts, texts, type Keys } from './collections.ts'
+import { listWithPositions, list, named, object, textOrTexts, texts, type Keys } from './collections.ts'
 import { options, textMap } from './pairs.ts'
 import { choice, fileMode, isText, text, textOrNumber, integer, yesNo } from './scalars.ts'
 import { nullable, refuse, composeOnly, type Reader, type Shape } from './shape.ts'
@@ -37,7 +37,7 @@ export function orNames<T extends object>(long: Shape<Named<T>>, ofName: () => T
       if (tree.kind !== 'list') return long.read(tree, path, reader)
       const names = texts.read(tree, path, reader) ?? []
       const notes = [...reader.places.of(names)].map(([index, note]) => [names[Number(index)] ?? '', note] as const)
-      return reader.places.keep(Object.fromEntries(names.map(name => [name, ofName()])), new Map(notes))
+      return reader.places.withPositions(Object.fromEntries(names.map(name => [name, ofName()])), new Map(notes))
     },
   }
 }
@@ -120,12 +120,12 @@ export const hosts: Shape<Texts> = {
       const lines = texts.read(tree, path, reader)
       return lines === undefined
         ? undefined
-        : reader.places.keep(
+        : reader.places.withPositions(
             lines.map(line => line.replace(/^([^:=]*)=/, '$1:')).map(line => withoutBrackets(line, reader)),
             reader.places.of(lines),
           )
     }
-    return keepList(
+    return listWithPositions(
       tree.entries.flatMap(({ key, place, value }) =>
         (textOrTexts.read(value, [...path, key], reader) ?? []).map(address => ({
           value: withoutBrackets(`${key}:${address}`, reader),

@@ -1,7 +1,7 @@
 import { HTTP_KEY } from '../../http-labels.ts'
-import type { HttpModel, HttpSetModel } from '../../model-service.ts'
+import type { HttpModel, HttpRouteModel } from '../../model-service.ts'
 import type { TextMap, Texts } from '../../model-parts.ts'
-import { keepList, list, named, object, replaced, type Keys } from './collections.ts'
+import { listWithPositions, list, named, object, replacedOnMerge, type Keys } from './collections.ts'
 import { FALSE, TRUE } from './scalars.ts'
 import { refuse, type Shape } from './shape.ts'
 
@@ -26,10 +26,10 @@ function scalarOrBoolean(trueText: string, falseText: string): Shape<string> {
 }
 
 /** A later file replaces the list: appending would widen `allow`, and keep the hosts of another environment. */
-const scalarList: Shape<Texts> = replaced({
+const scalarList: Shape<Texts> = replacedOnMerge({
   read: (tree, path, reader) =>
     tree.kind === 'scalar'
-      ? keepList([{ value: anyScalar.read(tree, path, reader), place: tree.place }], reader.places)
+      ? listWithPositions([{ value: anyScalar.read(tree, path, reader), place: tree.place }], reader.places)
       : list(anyScalar).read(tree, path, reader),
 })
 
@@ -42,7 +42,7 @@ const headers: Shape<TextMap> = named<string>(
   { names: /^/ },
 )
 
-const keys: Keys<HttpSetModel> = {
+const keys: Keys<HttpRouteModel> = {
   host: scalarList,
   port: anyScalar,
   path: scalarList,
@@ -77,7 +77,7 @@ const keys: Keys<HttpSetModel> = {
   headers,
   'request-headers': headers,
 }
-const mapping = object<HttpModel>({ ...keys, routes: named(object<HttpSetModel>(keys)) })
+const mapping = object<HttpModel>({ ...keys, routes: named(object<HttpRouteModel>(keys)) })
 
 /** `x-shoal-http`: a host name, a list of them, or a mapping. Values are checked when they have become labels. */
 export const http: Shape<HttpModel> = {
@@ -93,7 +93,7 @@ export const http: Shape<HttpModel> = {
     if (tree.kind === 'scalar' && typeof tree.value !== 'string')
       return refuse(tree, path, reader, 'a host name, a list of them or a mapping')
     const host = scalarList.read(tree, path, reader)
-    return reader.places.keep({ host }, new Map([['host', { place: tree.place }]]))
+    return reader.places.withPositions({ host }, new Map([['host', { place: tree.place }]]))
   },
 }
 

@@ -2,7 +2,7 @@ import { isAbsolute, posix, resolve } from 'node:path'
 import type { KeyPath } from '../../model.ts'
 import type { MountModel } from '../../model-service.ts'
 import type { ScalarTree, Tree } from '../yaml/tree.ts'
-import { deduplicate, joinLists, keepList, object } from './collections.ts'
+import { deduplicate, joinLists, listWithPositions, object } from './collections.ts'
 import { textMap } from './pairs.ts'
 import { choice, fileMode, size, text, yesNo } from './scalars.ts'
 import { refuse, composeOnly, type Reader, type Shape } from './shape.ts'
@@ -47,7 +47,7 @@ export const mounts: Shape<readonly MountModel[]> = {
       value: mountOf(item, [...path, index], reader),
       place: item.place,
     }))
-    return deduplicate(keepList(members, reader.places), reader, mountKey)
+    return deduplicate(listWithPositions(members, reader.places), reader, mountKey)
   },
   merge: (earlier, later, places) => joinLists(earlier, later, places, mountKey),
   write: value => value.map(mount => longMount.write?.(mount)),
@@ -80,7 +80,7 @@ function mountOf(tree: Tree, path: KeyPath, reader: Reader): MountModel | undefi
   const written = tree.kind === 'map' ? tree.entries.find(({ key }) => key === 'source')?.value : tree
   const isRelative = source !== mount.source || (written?.kind === 'scalar' && FROM_PWD.test(written.source))
   const asksToWrite = mount.read_only === false || (tree.kind === 'scalar' && /[:,]rw(,[^:]*)?$/.test(tree.source))
-  return reader.places.keep(
+  return reader.places.withPositions(
     { ...mount, source, ...(isRelative && { relative: { path: mount.source, asksToWrite } }) },
     reader.places.of(mount),
   )

@@ -3,7 +3,7 @@ import type { KeyPath } from '../../model.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
 import type { MapTree, Tree } from '../yaml/tree.ts'
 import { mergeObjects, reportRepeated } from './collections.ts'
-import type { Note } from './places.ts'
+import type { SourceInfo } from './places.ts'
 import { text } from './scalars.ts'
 import { refuse, type Reader, type Shape } from './shape.ts'
 
@@ -18,7 +18,7 @@ export const pairs: Shape<Named<string | null>> = {
 }
 
 function pairsOfMap(tree: MapTree, path: KeyPath, reader: Reader): Named<string | null> {
-  const notes = new Map<string, Note>()
+  const notes = new Map<string, SourceInfo>()
   const members = tree.entries.flatMap(({ key, place, value }): [string, string | null][] => {
     notes.set(key, value.tag === undefined ? { place } : { place, tag: value.tag })
     if (value.kind !== 'scalar') {
@@ -27,13 +27,13 @@ function pairsOfMap(tree: MapTree, path: KeyPath, reader: Reader): Named<string 
     }
     return [[key, value.value === null ? null : scalarText(value.value, reader.dialect)]]
   })
-  return reader.places.keep(Object.fromEntries(members), notes)
+  return reader.places.withPositions(Object.fromEntries(members), notes)
 }
 
 function pairsOfList(items: readonly Tree[], path: KeyPath, reader: Reader): Named<string | null> {
   reportRepeated(items, path, reader)
   const values = new Map<string, { readonly value: string | null; readonly line: number }>()
-  const notes = new Map<string, Note>()
+  const notes = new Map<string, SourceInfo>()
   const members = items.flatMap((item, index): [string, string | null][] => {
     const pair = text.read(item, [...path, index], reader)
     if (pair === undefined) return []
@@ -45,7 +45,7 @@ function pairsOfList(items: readonly Tree[], path: KeyPath, reader: Reader): Nam
     notes.set(name, { place: item.place })
     return [[name, value]]
   })
-  return reader.places.keep(Object.fromEntries(members), notes)
+  return reader.places.withPositions(Object.fromEntries(members), notes)
 }
 
 /** Like pairs, but a name without a value has an empty one. */
@@ -55,7 +55,7 @@ export const textMap: Shape<TextMap> = {
     const read = pairs.read(tree, path, reader)
     if (read === undefined) return undefined
     const members = Object.entries(read).map(([name, value]) => [name, value ?? ''])
-    return reader.places.keep(Object.fromEntries(members) as TextMap, reader.places.of(read))
+    return reader.places.withPositions(Object.fromEntries(members) as TextMap, reader.places.of(read))
   },
 }
 

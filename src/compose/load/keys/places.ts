@@ -1,22 +1,22 @@
 import type { KeyPath, Place } from '../../model.ts'
 
-export interface Note {
+export interface SourceInfo {
   readonly place: Place
   readonly tag?: 'reset' | 'override'
 }
-type Notes = ReadonlyMap<string | number, Note>
+type SourceInfoByKey = ReadonlyMap<string | number, SourceInfo>
 
 /** Positions of values in the files, stored separately so that the model is plain data. */
 export class Places {
-  readonly #notes = new WeakMap<object, Notes>()
+  readonly #notes = new WeakMap<object, SourceInfoByKey>()
 
   /** Records the positions and merge tags of an object's or array's members, and returns the object or array. */
-  keep<T extends object>(container: T, notes: Notes): T {
-    this.#notes.set(container, notes)
-    return container
+  withPositions<T extends object>(collection: T, notes: SourceInfoByKey): T {
+    this.#notes.set(collection, notes)
+    return collection
   }
-  of(container: object): Notes {
-    return this.#notes.get(container) ?? new Map()
+  of(collection: object): SourceInfoByKey {
+    return this.#notes.get(collection) ?? new Map()
   }
   /** The position of a value, or of the nearest known parent. */
   find(root: object, path: KeyPath): Place | undefined {

@@ -4,7 +4,7 @@ import type { KeyPath } from '../../model.ts'
 import type { PortModel } from '../../model-service.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
 import type { MapTree, Tree } from '../yaml/tree.ts'
-import { deduplicate, joinLists, keepList, object, reportRepeated } from './collections.ts'
+import { deduplicate, joinLists, listWithPositions, object, reportRepeated } from './collections.ts'
 import { choice, text, integer } from './scalars.ts'
 import { refuse, composeOnly, type Reader, type Shape } from './shape.ts'
 
@@ -42,7 +42,7 @@ export const ports: Shape<readonly PortModel[]> = {
     const read = tree.items.flatMap((item, index) =>
       portsOf(item, [...path, index], reader).map(value => ({ value, place: item.place })),
     )
-    return deduplicate(keepList(read, reader.places), reader, portKey)
+    return deduplicate(listWithPositions(read, reader.places), reader, portKey)
   },
   merge(earlier, later, places) {
     const laterPorts = new Set(later)

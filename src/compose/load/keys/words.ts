@@ -1,10 +1,10 @@
 import type { Texts } from '../../model-parts.ts'
-import { keepList, list, replaced } from './collections.ts'
+import { listWithPositions, list, replacedOnMerge } from './collections.ts'
 import { isText, text } from './scalars.ts'
 import type { Shape } from './shape.ts'
 
 /** A command: a list of words, or a text that is split like a shell's. */
-export const command: Shape<Texts> = replaced({
+export const command: Shape<Texts> = replacedOnMerge({
   ...list(text),
   read(tree, path, reader) {
     if (!isText(tree)) return list(text).read(tree, path, reader)
@@ -14,7 +14,7 @@ export const command: Shape<Texts> = replaced({
     if (typeof words !== 'string')
       return words === undefined
         ? undefined
-        : keepList(
+        : listWithPositions(
             words.map(value => ({ value, place: tree.place })),
             reader.places,
           )
@@ -24,7 +24,7 @@ export const command: Shape<Texts> = replaced({
 })
 
 /** The `test` of a health check. A plain string becomes a CMD-SHELL command. */
-export const healthTest: Shape<Texts> = replaced({
+export const healthTest: Shape<Texts> = replacedOnMerge({
   ...list(text),
   read(tree, path, reader) {
     if (isText(tree)) return tree.isBroken === true ? undefined : ['CMD-SHELL', tree.value]

@@ -16,7 +16,7 @@ export function writeYaml(content: unknown): string {
   const document = new Document(content, { aliasDuplicateObjects: false })
   visit(document, {
     Scalar: (_, node) => {
-      if (typeof node.value === 'string' && !isPlain(node.value)) node.type = 'QUOTE_DOUBLE'
+      if (typeof node.value === 'string' && !mayStayUnquoted(node.value)) node.type = 'QUOTE_DOUBLE'
     },
   })
   // ESCAPED characters occur only in quoted strings, where the library leaves them unescaped.
@@ -25,7 +25,7 @@ export function writeYaml(content: unknown): string {
     .replace(new RegExp(ESCAPED, 'g'), found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
-function isPlain(text: string): boolean {
+function mayStayUnquoted(text: string): boolean {
   if (ESCAPED.test(text)) return false
   if (text.includes('\n')) return !/^\s/.test(text)
   return plainScalar(text) === text && !text.includes('\t') && !WORD.test(text) && !NUMBER.test(text)

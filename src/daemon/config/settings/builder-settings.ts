@@ -48,7 +48,7 @@ export const BUILDER: SettingType<BuilderSettings> = {
         (given.get(name) ?? DEFAULT_BUILDER.entitlements.includes(entitlement)) === true ? [entitlement] : [],
       ),
       deployerHosts: hostsOf(deployerHosts),
-      garbage: garbageOf(expectObject(gc, 'builder.gc')),
+      garbage: parseGcSettings(expectObject(gc, 'builder.gc')),
       resources: resourcesOf(expectObject(resources, 'builder.resources')),
     }
   },
@@ -72,7 +72,7 @@ function resourcesOf(given: Readonly<Record<string, unknown>>): StepResources {
   )
 }
 
-function garbageOf(given: Readonly<Record<string, unknown>>): GarbageSettings {
+function parseGcSettings(given: Readonly<Record<string, unknown>>): GarbageSettings {
   const { enabled = true } = given
   if (typeof enabled !== 'boolean') throw badConfig('builder.gc.enabled must be true or false')
   const sizes = Object.entries(GARBAGE_SIZES).flatMap(([field, names]) => {

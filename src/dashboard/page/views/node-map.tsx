@@ -52,7 +52,7 @@ export function NodeMap(): VNode {
       </Panel>
     )
   const isDotted = nodes.length <= DOTTED_MAX
-  const levelOf = ({ node, reservedBytes }: NodeSummary): number => {
+  const usageShareOf = ({ node, reservedBytes }: NodeSummary): number => {
     const [, cpus = 0, bytes = 0] = state.latest.get(`node:${node.id}`) ?? []
     return Math.min(
       1,
@@ -95,7 +95,7 @@ export function NodeMap(): VNode {
               </h3>
               <div class="cells" aria-hidden={!isDotted}>
                 {members.map(each =>
-                  isDotted ? <DottedNode key={each.node.id} summary={each} /> : square(each, levelOf(each)),
+                  isDotted ? <DottedNode key={each.node.id} summary={each} /> : square(each, usageShareOf(each)),
                 )}
               </div>
             </div>

@@ -16,8 +16,8 @@ export function Rollout({ summary }: { readonly summary: ServiceSummary }): VNod
   const { name, image, previousImage = image, update, updateRule } = service
   const { state = '', startedMs = nowMs } = update ?? {}
   const isMoving = !state.endsWith('paused') && updated > 0 && updated < wanted
-  const byPaceMs = ((nowMs - startedMs) / updated) * (wanted - updated)
-  const byDelaysMs =
+  const remainingByPaceMs = ((nowMs - startedMs) / updated) * (wanted - updated)
+  const remainingDelaysMs =
     state === 'updating' ? Math.ceil((wanted - updated) / (updateRule.parallelism || wanted)) * updateRule.delayMs : 0
   return (
     <article class={`card rollout ${outageClass(summary)}`}>
@@ -32,7 +32,7 @@ export function Rollout({ summary }: { readonly summary: ServiceSummary }): VNod
             </>
           )}
           {updated} of {wanted} replaced
-          {isMoving && ` · about ${duration(Math.max(byPaceMs, byDelaysMs))} left`}
+          {isMoving && ` · about ${duration(Math.max(remainingByPaceMs, remainingDelaysMs))} left`}
         </p>
       </div>
       <div class="actions">

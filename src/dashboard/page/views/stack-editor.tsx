@@ -9,7 +9,7 @@ import { useDraft } from '../drafts.ts'
 import { Button, Heading, Panel } from '../components.tsx'
 import { Plan } from '../plan.tsx'
 import { request } from '../session.ts'
-import { refuseDuringMigration } from '../stack-actions.tsx'
+import { refuseWhileJobRuns } from '../stack-actions.tsx'
 
 const EXAMPLE = 'services:\n  web:\n    image: nginx\n    ports: ["8080:80"]\n'
 const ROWS_MIN = 16
@@ -36,23 +36,23 @@ export function StackFileView({ name }: { readonly name: string }): VNode {
 /** A stack's file: edit it, see the plan, deploy exactly that plan. @param stack empty: a new one */
 function StackEditor({ stack }: { readonly stack: string }): VNode {
   const { session, showDialog, showNotice } = useDashboard()
-  const running = useGet(stack === '' ? undefined : stackPath(stack, 'file'))
+  const deployedFile = useGet(stack === '' ? undefined : stackPath(stack, 'file'))
   const [edited, setEdited] = useDraft(stack)
   const [name, setName] = useState(stack)
-  const [isPruned, setPruned] = useState(false)
+  const [shouldPrune, setShouldPrune] = useState(false)
   const [error, setError] = useState('')
-  const text = edited ?? running.value?.File ?? (stack === '' ? EXAMPLE : '')
+  const text = edited ?? deployedFile.value?.File ?? (stack === '' ? EXAMPLE : '')
   const post = async <T extends StackPlan | StackDeployed>(
     query: '' | '?plan=1',
     more: Partial<StackFileRequest> = {},
   ): Promise<T> =>
     request(session, 'POST', `${stackPath(name.trim(), 'file')}${query}`, {
       File: text,
-      Prune: isPruned,
+      Prune: shouldPrune,
       ...more,
     }) as Promise<T>
   const deploy = async (PlanID: string): Promise<void> => {
-    await refuseDuringMigration(session, name.trim())
+    await refuseWhileJobRuns(session, name.trim())
     const { Name, Revision } = await post<StackDeployed>('', { PlanID, OnFailure: 'rollback' })
     showNotice(`deployed ${Name} as revision ${Revision}`)
     setEdited(undefined)
@@ -89,9 +89,9 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
   const lines = text.split('\n')
   return (
     <Panel title={stack === '' ? 'New stack' : `${stack}.yaml`} side={side}>
-      {(error || running.error) && (
+      {(error || deployedFile.error) && (
         <pre class="failure text" role="alert">
-          {error || running.error}
+          {error || deployedFile.error}
         </pre>
       )}
       {stack === '' && (
@@ -121,7 +121,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
         />
       </div>
       <label class="legend">
-        <input type="checkbox" checked={isPruned} onChange={event => setPruned(event.currentTarget.checked)} />
+        <input type="checkbox" checked={shouldPrune} onChange={event => setShouldPrune(event.currentTarget.checked)} />
         Remove the stack's services that are not in the file
       </label>
     </Panel>

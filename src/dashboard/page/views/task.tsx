@@ -172,14 +172,14 @@ export function Placement({ slot: { task } }: { readonly slot: Slot }): VNode {
   const { overview, nowMs } = useDashboard()
   const { value, error } = useGet(`/shoal/tasks/${task.id}/placement`, Math.floor(nowMs / PLACEMENT_REFRESH_MS))
   const nodes = value?.Nodes.toSorted((one, other) => shortfall(one) - shortfall(other)) ?? []
-  const isUnplaced = nodes.length > 0 && !nodes.some(({ Fits }) => Fits)
+  const fitsNowhere = nodes.length > 0 && !nodes.some(({ Fits }) => Fits)
   return (
     <>
       <article class={`answer ${outageClass(overview.services.get(task.serviceId))}`}>
         <h2>{sentence(task.error || value?.Summary || 'not scheduled yet')}</h2>
         <p>
           {error ?? 'It starts by itself as soon as it can.'}{' '}
-          {isUnplaced && 'Reserve less or relax its constraints, move something else away, or add a node.'}
+          {fitsNowhere && 'Reserve less or relax its constraints, move something else away, or add a node.'}
         </p>
       </article>
       <Panel title="What each node lacks" side="closest first">

@@ -1,4 +1,9 @@
-import { EVENT_MS, HOUR_MS, type Finding, type DetectionContext } from '../../../../manager/troubles/finding.ts'
+import {
+  EVENT_RETENTION_MS,
+  HOUR_MS,
+  type Finding,
+  type DetectionContext,
+} from '../../../../manager/troubles/finding.ts'
 import { incarnationMs } from '../../../api/swarm/volume/data-epoch.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { TOKEN, TRUST } from './records.ts'
@@ -13,7 +18,7 @@ export function expiringTokens({ view, nowMs }: DetectionContext): readonly Find
       digest.length === 0 ||
       sinceMs <= createdAtMs + EXPIRY_NOTICE_MS ||
       nowMs < sinceMs ||
-      nowMs > expiresAtMs + EVENT_MS
+      nowMs > expiresAtMs + EVENT_RETENTION_MS
     )
       return []
     return {
@@ -29,7 +34,7 @@ export function expiringTokens({ view, nowMs }: DetectionContext): readonly Find
 /** A backup cannot know what was revoked after it, so a restore asks for a review of the credentials that it brings. */
 export function restoredCredentials({ view, nowMs }: DetectionContext): readonly Finding[] {
   const incarnation = view.cluster()?.incarnations.at(-1)
-  if (incarnation === undefined || nowMs > incarnationMs(incarnation) + EVENT_MS) return []
+  if (incarnation === undefined || nowMs > incarnationMs(incarnation) + EVENT_RETENTION_MS) return []
   const sinceMs = incarnationMs(incarnation)
   const tokens = TOKEN.list(view).filter(({ value }) => value.createdAtMs < sinceMs && value.expiresAtMs > nowMs)
   if (tokens.length + TRUST.list(view).length === 0) return []

@@ -1,6 +1,6 @@
 /** The troubles of the cluster's backups and their tests. */
 import {
-  EVENT_MS,
+  EVENT_RETENTION_MS,
   HOUR_MS,
   MINUTE_MS,
   type Finding,
@@ -73,7 +73,7 @@ export function restoreFindings({ view, nowMs }: DetectionContext): readonly Fin
     .sort((a, b) => a.startedAtMs - b.startedAtMs)
   return [...new Map(restores.map(run => [run.order?.stack ?? '', run]))].flatMap(
     ([stack, { id, error, endedAtMs, restored }]) => {
-      if (error === '' || nowMs > endedAtMs + EVENT_MS || (stack !== '' && restored.length === 0)) return []
+      if (error === '' || nowMs > endedAtMs + EVENT_RETENTION_MS || (stack !== '' && restored.length === 0)) return []
       return {
         kind: 'restore-incomplete',
         key: id,

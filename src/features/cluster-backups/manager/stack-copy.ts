@@ -6,7 +6,7 @@ import { changeStack } from '../../../../manager/stack/change-stack.ts'
 import { blobIdsOf, blobNameOf, type BlobKind } from '../../../../manager/store/blob-versions.ts'
 import type { ObjectTypes, StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { rolloutOf } from '../../../../manager/store/rollout.ts'
-import { askedSpec, nameOf, stackObjects } from '../../../../manager/store/stack-objects.ts'
+import { clientSpecOf, nameOf, stackObjects } from '../../../../manager/store/stack-objects.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { SavedVolume } from '../../../api/generated/cluster-backups.ts'
 import type { Service, Task, Volume } from '../../../api/generated/objects.ts'
@@ -108,7 +108,7 @@ export function copyOfStack({ saved, manifest }: OpenBackup, name: string, nodes
 function specOf(saved: StoreView, service: Service): ServiceSpec {
   const { replicated, task } = service.spec ?? {}
   const spec = {
-    ...(askedSpec(saved, service) ?? make('ServiceSpec', {})),
+    ...(clientSpecOf(saved, service) ?? make('ServiceSpec', {})),
     replicated: replicated && service.schedule ? { replicas: 0 } : replicated,
   }
   return withContainer(spec, () => ({ registryAuth: task?.container?.registryAuth ?? '' }))

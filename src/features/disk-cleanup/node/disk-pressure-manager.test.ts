@@ -169,9 +169,9 @@ test('switched off, it takes nothing and still reports; a restarted daemon repor
 })
 
 test('marks are percentages, with or without their sign, and in order', () => {
-  assert.deepEqual(marksOf(), { low: 70, high: 80, full: 95, isCleaning: true })
+  assert.deepEqual(marksOf(), { low: 70, high: 80, full: 95, isCleaningEnabled: true })
   const given = marksOf('--disk-high-mark', ' 60 %', '--disk-full-mark', '100')
-  assert.deepEqual(given, { low: 50, high: 60, full: Infinity, isCleaning: true })
+  assert.deepEqual(given, { low: 50, high: 60, full: Infinity, isCleaningEnabled: true })
   for (const wrong of ['0.8', '0', '101', '10GB', ''])
     assert.throws(() => marksOf('--disk-high-mark', wrong), /disk-high-mark must be a whole percentage/)
   assert.throws(() => marksOf('--disk-low-mark', '80'), /must be below disk-high-mark \(80\)/)

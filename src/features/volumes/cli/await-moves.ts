@@ -105,7 +105,7 @@ export async function awaitDataSwitch(context: CliContext, chosen: readonly Stic
  * Waits until the volumes of services have left a drained node.
  * @throws ShoalError `volume-transfer-failed` if some cannot
  */
-export async function awaitDrain(context: CliContext, nodeId: string): Promise<void> {
+export async function awaitVolumesDrained(context: CliContext, nodeId: string): Promise<void> {
   const { Volumes } = await context.api().get('/shoal/volumes')
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
   const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>

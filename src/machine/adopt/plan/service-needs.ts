@@ -5,7 +5,14 @@ import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
 import type { SavedService } from '../move-record.ts'
 import { hasOwnData, networkTargets, type Survey } from '../survey.ts'
 import { hasEnded, nodesOfService, runningTasks } from './placement.ts'
-import { isDockerSocket, mountsOf, publishedPorts, unparked, withoutPins, withScale } from './service-specs.ts'
+import {
+  isDockerSocket,
+  mountsOf,
+  publishedPorts,
+  unparked,
+  withoutPins,
+  withReplicasAndPorts,
+} from './service-specs.ts'
 
 export const SERVICE_ID_LABEL = 'com.docker.swarm.service.id'
 const STACK_LABEL = 'com.docker.stack.namespace'
@@ -33,7 +40,7 @@ export function planService(service: Service, survey: Survey): PlannedService {
   const { ID: id = '', UpdateStatus } = service
   const record = survey.records.find(({ services }) => services.some(each => each.id === id))
   const saved = record?.services.find(each => each.id === id) ?? toSavedService(service, survey)
-  const spec = withScale(withoutPins(unparked(service.Spec ?? {}, saved)), saved.replicas, saved.ports)
+  const spec = withReplicasAndPorts(withoutPins(unparked(service.Spec ?? {}, saved)), saved.replicas, saved.ports)
   const volumes = [...new Set(mountsOf(spec).flatMap(mount => volumeNames(mount, saved.name, survey)))]
   const paths = mountsOf(spec)
     .filter(mount => mount.Type === 'bind' && mount.ReadOnly !== true && !isDockerSocket(mount))

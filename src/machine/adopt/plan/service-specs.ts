@@ -49,13 +49,13 @@ export function publishedPorts({ Spec, Endpoint }: Service): readonly EndpointPo
  * does not return.
  */
 export function parked(spec: ServiceSpec): ServiceSpec {
-  return withConstraints(withScale(spec, 0, []), [PARKED])
+  return withConstraints(withReplicasAndPorts(spec, 0, []), [PARKED])
 }
 
 export function unparked(spec: ServiceSpec, { replicas, ports }: SavedService): ServiceSpec {
   if (!isParked(spec)) return spec
   const constraints = constraintsOf(spec).filter(each => each !== PARKED)
-  return replaceConstraints(withScale(spec, replicas, ports), constraints)
+  return replaceConstraints(withReplicasAndPorts(spec, replicas, ports), constraints)
 }
 
 export function withConstraints(spec: ServiceSpec, more: readonly string[]): ServiceSpec {
@@ -115,7 +115,7 @@ export function forShoal(spec: ServiceSpec, { docker, shoal, image, shoalSocket 
   return replaceConstraints({ ...rest, TaskTemplate }, constraints)
 }
 
-export function withScale(
+export function withReplicasAndPorts(
   spec: ServiceSpec,
   replicas: number | undefined,
   ports: readonly EndpointPortConfig[],

@@ -40,7 +40,7 @@ export async function copyVolumesToShoal(
 }
 
 /** Tells Shoal's managers which node has the current data: Docker leaves stale volumes of the same name on others. */
-export async function chooseVolumes(
+export async function setVolumesNode(
   { shoal, hosts }: Clusters,
   names: readonly string[],
   node: string,
@@ -48,10 +48,10 @@ export async function chooseVolumes(
 ): Promise<void> {
   const host = hosts.find(({ hostname }) => hostname === node)
   for (const name of names) {
-    if (host === undefined || (await ifFound(host.shoal.get(pathOf(name)))) === undefined) continue
+    if (host === undefined || (await ifFound(host.shoal.get(apiPathOf(name)))) === undefined) continue
     // The request is refused until the node has reported its new volume.
     await waitFor(deps, deps.timeoutMs, async () =>
-      shoal.post(`/shoal${pathOf(name)}/use`, { Node: node }).then(
+      shoal.post(`/shoal${apiPathOf(name)}/use`, { Node: node }).then(
         () => [],
         (error: unknown) => [messageOf(error)],
       ),
@@ -91,7 +91,7 @@ export async function removeShoalVolumes(hosts: readonly AdoptHost[], names: rea
     const busy: string[] = []
     for (const name of names) {
       const [user] = await containersUsing(shoal, name, { all: true })
-      if (user === undefined) await ifFound(shoal.delete(pathOf(name)))
+      if (user === undefined) await ifFound(shoal.delete(apiPathOf(name)))
       else busy.push(`container ${containerName(user)} of Shoal on ${hostname} holds the volume ${name}: remove it`)
     }
     return busy
@@ -126,14 +126,14 @@ async function forEachCopy(
   await inParallel(hosts, async host => {
     const target = host[source === 'docker' ? 'shoal' : 'docker']
     for (const name of names) {
-      const volume = await ifFound(host[source].get(pathOf(name)))
+      const volume = await ifFound(host[source].get(apiPathOf(name)))
       if (volume === undefined) continue
       const [user] = [...(await containersUsing(host.docker, name)), ...(await containersUsing(host.shoal, name))]
       if (user !== undefined)
         throw refusal(`container ${containerName(user)} on ${host.hostname} uses the volume ${name}: stop it`)
       const { Driver, Options: DriverOpts, Labels } = volume
       const counterpart =
-        (await ifFound(target.get(pathOf(name)))) ??
+        (await ifFound(target.get(apiPathOf(name)))) ??
         (await target.post('/volumes/create', { Name: name, Driver, DriverOpts, Labels }))
       if (hasOwnData(volume) !== hasOwnData(counterpart))
         throw refusal(`the volume ${name} on ${host.hostname} has other options in each engine: remove the unused one`)
@@ -156,6 +156,6 @@ async function containersUsing(
   return api.get('/containers/json', { all, filters: JSON.stringify({ volume: [name] }) })
 }
 
-function pathOf(name: string): `/volumes/${string}` {
+function apiPathOf(name: string): `/volumes/${string}` {
   return `/volumes/${encodeURIComponent(name)}`
 }

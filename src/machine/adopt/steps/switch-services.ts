@@ -68,7 +68,7 @@ export async function waitUntilStopped(
  * Waits until the ports of the routing mesh have no listener. Another program may have one of them on some host, which
  * both engines tolerate, so a timeout is no error.
  */
-export async function waitForPorts({ hosts }: Clusters, record: MoveRecord, deps: AdoptDeps): Promise<void> {
+export async function waitForPortsReleased({ hosts }: Clusters, record: MoveRecord, deps: AdoptDeps): Promise<void> {
   const checks = record.services
     .flatMap(({ ports }) => ports)
     .filter(({ PublishMode, PublishedPort = 0 }) => PublishMode !== 'host' && PublishedPort !== 0)

@@ -2,7 +2,15 @@ import { CloudDriver } from '../cloud/cloud-driver.ts'
 import { readVariable } from '../cloud/environment.ts'
 import { unlessExists, unlessMissing } from '../cloud/provider-errors.ts'
 import { CLUSTER_PORTS, PUBLIC_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
-import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
+import type {
+  CallContext,
+  CloudMachine,
+  CloudResource,
+  Offer,
+  PowerAction,
+  Provider,
+  Request,
+} from '../cloud/provider.ts'
 import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { Ec2Api, filters, type Parameters } from './ec2-api.ts'
@@ -19,7 +27,7 @@ const STATES: Readonly<Record<string, CloudMachine['state']>> = {
   stopping: 'stopping',
   stopped: 'stopped',
 }
-type AwsCall = Call<keyof typeof DEFAULTS>
+type AwsContext = CallContext<keyof typeof DEFAULTS>
 
 export function openAws(deps: DriverDeps): MachineDriver {
   const region = readVariable(deps.environment, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? DEFAULTS.region
@@ -28,16 +36,16 @@ export function openAws(deps: DriverDeps): MachineDriver {
 
 class Aws implements Provider {
   readonly title = 'AWS'
-  readonly #call: AwsCall
+  readonly #context: AwsContext
   readonly #ec2: Ec2Api
 
-  constructor(call: AwsCall) {
-    this.#call = call
+  constructor(call: AwsContext) {
+    this.#context = call
     this.#ec2 = new Ec2Api(call)
   }
 
   async offer(request: Request): Promise<Offer> {
-    const offer = await offerOf(this.#ec2, this.#call, request)
+    const offer = await offerOf(this.#ec2, this.#context, request)
     const [name = ''] = request.names
     // The dry run omits the security group, which may not exist yet.
     if (!request.ignoresAvailability)
@@ -59,13 +67,13 @@ class Aws implements Provider {
       state: STATES[textAt(instance, 'instanceState/name') ?? ''] ?? 'stopping',
       address: textAt(instance, 'ipAddress'),
       privateAddress: textAt(instance, 'privateIpAddress'),
-      sshUser: this.#call.settings.user,
+      sshUser: this.#context.settings.user,
     }
   }
 
   async launch(name: string, publicKey: string, offer: Offer): Promise<void> {
     const instance = await this.#runInstancesParameters(name, publicKey, offer, [await this.#securityGroup(name)])
-    await this.#ec2.call('RunInstances', { ClientToken: requestIdOf(name, this.#call.clock), ...instance })
+    await this.#ec2.call('RunInstances', { ClientToken: requestIdOf(name, this.#context.clock), ...instance })
   }
 
   async power({ id }: CloudMachine, action: PowerAction): Promise<void> {
@@ -77,7 +85,7 @@ class Aws implements Provider {
     const machineTag = { [`tag:${TAG}`]: name }
     const InstanceId = (await this.#instances(machineTag)).map(instance => textAt(instance, 'instanceId'))
     if (InstanceId.length > 0) await this.#ec2.call('TerminateInstances', { InstanceId })
-    await waitFor(`${name} to be terminated`, this.#call, async () => (await this.find(name)) === undefined)
+    await waitFor(`${name} to be terminated`, this.#context, async () => (await this.find(name)) === undefined)
     for (const volume of await this.#volumes({ ...machineTag, status: 'available' }))
       await unlessMissing(this.#ec2.call('DeleteVolume', { VolumeId: textAt(volume, 'volumeId') }))
     const usedVpcs = (await this.#instances({ 'tag-key': TAG })).map(instance => textAt(instance, 'vpcId'))
@@ -108,8 +116,8 @@ class Aws implements Provider {
     { architecture }: Offer,
     SecurityGroupId: readonly (string | undefined)[],
   ): Promise<Parameters> {
-    const { size, disk, subnet } = this.#call.settings
-    const image = await findImage(this.#ec2, this.#call, architecture)
+    const { size, disk, subnet } = this.#context.settings
+    const image = await findImage(this.#ec2, this.#context, architecture)
     // Install the key with cloud-init: an EC2 key pair would be one more resource, and supports only RSA and Ed25519.
     const userData = `#cloud-config\n${JSON.stringify({ hostname: name, ssh_authorized_keys: [publicKey] })}\n`
     const Ebs = { VolumeSize: disk, VolumeType: 'gp3', DeleteOnTermination: true }
@@ -132,7 +140,7 @@ class Aws implements Provider {
   }
 
   async #securityGroup(name: string): Promise<string | undefined> {
-    const { region, subnet } = this.#call.settings
+    const { region, subnet } = this.#context.settings
     const { vpcId: VpcId } = await findNetwork(this.#ec2, region, subnet)
     const find = async () => (await this.#groups({ 'group-name': TAG, 'vpc-id': VpcId }))[0]
     if ((await find()) === undefined) {
@@ -140,7 +148,7 @@ class Aws implements Provider {
       const group = { GroupName: TAG, GroupDescription: 'Machines of Shoal', VpcId, TagSpecification }
       await unlessExists(this.#ec2.call('CreateSecurityGroup', group))
     }
-    const group = await waitFor(`the security group ${TAG}`, this.#call, find)
+    const group = await waitFor(`the security group ${TAG}`, this.#context, find)
     const GroupId = textAt(group, 'groupId')
     // Rules that the user has changed stay as they are.
     if (select(group, 'ipPermissions/item').length > 0) return GroupId

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { sha256Hex } from '../../../system/sha256.ts'
 import { readCredential, readEndpoint, readVariable } from '../cloud/environment.ts'
 import { ProviderApi, type ApiSettings } from '../cloud/provider-api.ts'
-import type { Call } from '../cloud/provider.ts'
+import type { CallContext } from '../cloud/provider.ts'
 import { badOption } from '../driver-options.ts'
 
 /** The region becomes part of a host name. */
@@ -18,7 +18,7 @@ export interface AwsService extends Pick<ApiSettings, 'readRefusal'> {
 }
 
 /** Creates a client for an AWS API that takes signed POST requests. */
-export function connectAws(call: Call<'region'>, service: AwsService): ProviderApi {
+export function connectAws(call: CallContext<'region'>, service: AwsService): ProviderApi {
   const { environment, clock } = call
   const { region } = call.settings
   if (!REGION.test(region)) throw badOption(`unknown region "${region}" at AWS: use one such as eu-central-1`)

@@ -2,7 +2,7 @@ import { hasCode } from '../../../base/errors.ts'
 import { hasText } from '../../../client/error-text.ts'
 import { FORM_TYPE, type ProviderApi } from '../cloud/provider-api.ts'
 import { reasonOf, type Refusal } from '../cloud/provider-errors.ts'
-import type { Call } from '../cloud/provider.ts'
+import type { CallContext } from '../cloud/provider.ts'
 import { connectAws } from './connect.ts'
 import { parseXml, select, textAt, type XmlElement } from './xml.ts'
 
@@ -18,7 +18,7 @@ export interface Parameters {
 export class Ec2Api {
   readonly #api: ProviderApi
 
-  constructor(call: Call<'region'>) {
+  constructor(call: CallContext<'region'>) {
     const headers = { 'content-type': FORM_TYPE }
     this.#api = connectAws(call, { name: 'ec2', variable: 'AWS_ENDPOINT_URL_EC2', headers, readRefusal })
   }

@@ -1,6 +1,6 @@
 import { readVariable } from '../cloud/environment.ts'
 import { unlessForbidden, unlessMissing } from '../cloud/provider-errors.ts'
-import type { Call, Offer, Request } from '../cloud/provider.ts'
+import type { CallContext, Offer, Request } from '../cloud/provider.ts'
 import { chooseSize, quotaObstacle, type Quota, type Size } from '../cloud/sizes.ts'
 import { badOption, wholeNumber } from '../driver-options.ts'
 import type { Architecture } from '../driver.ts'
@@ -26,9 +26,9 @@ const STANDARD_TYPE = /^([acdhimrtz]|i[ms])\d/
 const CPU_QUOTA = { ServiceCode: 'ec2', QuotaCode: 'L-1216C47A' }
 const QUOTAS_ENDPOINT_VARIABLE = 'AWS_ENDPOINT_URL_SERVICE_QUOTAS'
 
-type AwsCall = Call<'region' | 'size' | 'image' | 'disk' | 'subnet' | 'user'>
+type AwsContext = CallContext<'region' | 'size' | 'image' | 'disk' | 'subnet' | 'user'>
 
-export async function offerOf(ec2: Ec2Api, call: AwsCall, request: Request): Promise<Offer> {
+export async function offerOf(ec2: Ec2Api, call: AwsContext, request: Request): Promise<Offer> {
   const { region, size, subnet } = call.settings
   const { zone } = await findNetwork(ec2, region, subnet)
   const sizes = await readSizes(ec2, call, zone, request.names.length)
@@ -47,7 +47,11 @@ export async function offerOf(ec2: Ec2Api, call: AwsCall, request: Request): Pro
 }
 
 /** An AMI by its id, or Debian's newest for the architecture. */
-export async function findImage(ec2: Ec2Api, { settings }: AwsCall, architecture: Architecture): Promise<XmlElement> {
+export async function findImage(
+  ec2: Ec2Api,
+  { settings }: AwsContext,
+  architecture: Architecture,
+): Promise<XmlElement> {
   const { region, image } = settings
   const query = image.startsWith('ami-')
     ? { ImageId: [image] }
@@ -59,7 +63,7 @@ export async function findImage(ec2: Ec2Api, { settings }: AwsCall, architecture
   throw badOption(`unknown image "${image}" in ${region}: use debian-12, debian-13, or the id of an AMI`)
 }
 
-function checkImage(ami: XmlElement, name: string, { disk, user }: AwsCall['settings']): void {
+function checkImage(ami: XmlElement, name: string, { disk, user }: AwsContext['settings']): void {
   const isRoot = (device: XmlElement): boolean => textAt(device, 'deviceName') === textAt(ami, 'rootDeviceName')
   const root = select(ami, 'blockDeviceMapping/item').find(isRoot)
   wholeNumber('disk', disk, Math.max(8, Number(textAt(root, 'ebs/volumeSize') ?? 0)))
@@ -68,7 +72,7 @@ function checkImage(ami: XmlElement, name: string, { disk, user }: AwsCall['sett
     throw badOption(`the image ${name} has no user admin: add --driver-opt user=${login}`)
 }
 
-async function readSizes(ec2: Ec2Api, call: AwsCall, zone: string | undefined, count: number): Promise<Size[]> {
+async function readSizes(ec2: Ec2Api, call: AwsContext, zone: string | undefined, count: number): Promise<Size[]> {
   const wanted = { 'instance-type': [call.settings.size, ...SUGGESTED] }
   const types = await ec2.list('DescribeInstanceTypes', 'instanceTypeSet/item', filters(wanted))
   const inZone = (location: string) => {
@@ -99,7 +103,7 @@ async function readSizes(ec2: Ec2Api, call: AwsCall, zone: string | undefined, c
  * The vCPU limit and usage of standard instances, without `each` (one machine's need). Undefined if Service Quotas
  * cannot be queried.
  */
-async function readCpuQuota(call: Call<'region'>, ec2: Ec2Api): Promise<Omit<Quota, 'each'> | undefined> {
+async function readCpuQuota(call: CallContext<'region'>, ec2: Ec2Api): Promise<Omit<Quota, 'each'> | undefined> {
   const limit = await readCpuLimit(call)
   if (limit === undefined) return undefined
   const running = filters({ 'instance-state-name': ['pending', 'running'] })
@@ -112,7 +116,7 @@ async function readCpuQuota(call: Call<'region'>, ec2: Ec2Api): Promise<Omit<Quo
   return { name: 'Running On-Demand Standard instances (vCPUs)', limit, used }
 }
 
-async function readCpuLimit(call: Call<'region'>): Promise<number | undefined> {
+async function readCpuLimit(call: CallContext<'region'>): Promise<number | undefined> {
   const isSet = (...names: string[]): boolean => readVariable(call.environment, ...names) !== undefined
   // Credentials for another implementation of EC2 must not go to AWS.
   if (isSet('AWS_ENDPOINT_URL_EC2') && !isSet(QUOTAS_ENDPOINT_VARIABLE, 'AWS_ENDPOINT_URL')) return undefined

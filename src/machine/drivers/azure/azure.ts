@@ -2,7 +2,15 @@ import { CloudDriver } from '../cloud/cloud-driver.ts'
 import { badCredentials, readVariable } from '../cloud/environment.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
 import { TAG } from '../cloud/provider.ts'
-import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
+import type {
+  CallContext,
+  CloudMachine,
+  CloudResource,
+  Offer,
+  PowerAction,
+  Provider,
+  Request,
+} from '../cloud/provider.ts'
 import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { DEFAULT_IMAGE, imageReferenceOf } from './image.ts'
 import { offerOf } from './offer.ts'
@@ -42,7 +50,7 @@ type VirtualMachine = Resource<{
   instanceView?: { statuses?: readonly { code: string }[] }
 }>
 type Interface = Resource<{ ipConfigurations: readonly { properties: { privateIPAddress?: string } }[] }>
-type AzureCall = Call<keyof typeof DEFAULTS>
+type AzureContext = CallContext<keyof typeof DEFAULTS>
 
 export function openAzure(deps: DriverDeps): MachineDriver {
   const defaults = { ...DEFAULTS, subscription: readVariable(deps.environment, 'AZURE_SUBSCRIPTION_ID') ?? '' }
@@ -51,13 +59,13 @@ export function openAzure(deps: DriverDeps): MachineDriver {
 
 class Azure implements Provider {
   readonly title = 'Azure'
-  readonly #settings: AzureCall['settings']
+  readonly #settings: AzureContext['settings']
   readonly #arm: ResourceManager
   readonly #subscription: string
   /** The resource group's path. There is one group per region, because a virtual network is regional. */
   readonly #group: string
 
-  constructor(call: AzureCall) {
+  constructor(call: AzureContext) {
     const { subscription, region } = call.settings
     this.#settings = call.settings
     this.#arm = new ResourceManager(call)

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
-import type { Call, Offer, Request } from '../cloud/provider.ts'
+import type { CallContext, Offer, Request } from '../cloud/provider.ts'
 import { chooseSize, quotaObstacle, type Obstacle, type Quota, type Size } from '../cloud/sizes.ts'
 import { badOption, unknownChoice, wholeNumber } from '../driver-options.ts'
 import { readImage, type Image } from './image.ts'
@@ -43,7 +43,7 @@ interface Demand {
 export async function offerOf(
   arm: ResourceManager,
   subscription: string,
-  { region, size, image: urn, disk }: Call<'region' | 'size' | 'image' | 'disk'>['settings'],
+  { region, size, image: urn, disk }: CallContext<'region' | 'size' | 'image' | 'disk'>['settings'],
   request: Request & { readonly addressesHeld: number },
 ): Promise<Offer> {
   wholeNumber('disk', disk, 30)

@@ -1,7 +1,7 @@
 import { readCredential, readEndpoint } from '../cloud/environment.ts'
 import { oauthBearer, ProviderApi, type ApiRequest } from '../cloud/provider-api.ts'
 import { reasonOf, unlessMissing, type Refusal } from '../cloud/provider-errors.ts'
-import type { Call } from '../cloud/provider.ts'
+import type { CallContext } from '../cloud/provider.ts'
 import { waitFor } from '../wait-for.ts'
 
 const VARIABLES = 'AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET'
@@ -19,10 +19,10 @@ const VERSIONS = [
 
 /** Azure Resource Manager: resources by their ids, and long-running operations. */
 export class ResourceManager {
-  readonly #call: Call<string>
+  readonly #context: CallContext<string>
   readonly #api: ProviderApi
 
-  constructor(call: Call<string>) {
+  constructor(call: CallContext<string>) {
     const { environment } = call
     const tenant = readCredential(environment, ['AZURE_TENANT_ID'], "the service principal's tenant id")
     const client_id = readCredential(environment, ['AZURE_CLIENT_ID'], "the service principal's application id")
@@ -32,7 +32,7 @@ export class ResourceManager {
     const common = { ...call, title: 'Azure', variables: VARIABLES, secrets: [client_secret] }
     const login = { ...common, endpoint: `${authority}/${encodeURIComponent(tenant)}/oauth2/v2.0/token` }
     const grant = { grant_type: 'client_credentials', client_id, client_secret, scope: `${endpoint}/.default` }
-    this.#call = call
+    this.#context = call
     this.#api = new ProviderApi({
       ...common,
       endpoint,
@@ -61,13 +61,13 @@ export class ResourceManager {
     const operation = headers.get('azure-asyncoperation')
     const location = headers.get('location')
     if (operation !== null) {
-      const result = await waitFor(what, this.#call, async () => {
+      const result = await waitFor(what, this.#context, async () => {
         const now = await this.#api.json<{ status: string; error?: Refusal }>('GET', operation)
         return /^(Succeeded|Failed|Canceled)$/.test(now.status) && now
       })
       if (result.status !== 'Succeeded') throw this.#api.error(refusalOf(result.error ?? { code: result.status }))
     } else if (status === 202 && location !== null) {
-      await waitFor(what, this.#call, async () => (await this.#api.send('GET', location)).status !== 202)
+      await waitFor(what, this.#context, async () => (await this.#api.send('GET', location)).status !== 202)
     }
   }
 

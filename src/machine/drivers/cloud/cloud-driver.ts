@@ -14,7 +14,7 @@ import type {
 } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { nameTaken } from './provider-errors.ts'
-import type { Call, CloudMachine, Offer, PowerAction, Provider } from './provider.ts'
+import type { CallContext, CloudMachine, Offer, PowerAction, Provider } from './provider.ts'
 
 /** Error codes that mean the machine was not created. After other errors it may exist, and the next run resumes. */
 const NOT_CREATED_CODES: readonly ErrorCode[] = [
@@ -33,7 +33,7 @@ export interface Cloud<Name extends string> {
   readonly name: string
   /** An empty default stands for none. */
   readonly defaults: Settings<Name>
-  connect(call: Call<Name>): Provider
+  connect(call: CallContext<Name>): Provider
 }
 
 /** The steps that all clouds have in common. */
@@ -64,7 +64,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
       const offer = await this.#offer(identicalOrders, signal)
       const { size, image, architecture, price, warnings } = offer
       const description =
-        `${size} with ${image} in ` + `${optionsOf(this.#callOf(identicalOrders[0].options, signal)).region}`
+        `${size} with ${image} in ` + `${optionsOf(this.#contextOf(identicalOrders[0].options, signal)).region}`
       for (const order of identicalOrders) {
         this.#offers.set(order, offer)
         quotes.set(order, { description, price, warnings, system: { architecture, image } })
@@ -75,7 +75,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
 
   async create(order: MachineOrder, signal: AbortSignal): Promise<ProvidedMachine> {
     checkOrder(order)
-    const call = this.#callOf(order.options, signal)
+    const call = this.#contextOf(order.options, signal)
     const provider = this.#cloud.connect(call)
     const existing = await this.#launches.run(async () => {
       const found = await this.#lookUp(order, signal)
@@ -88,24 +88,24 @@ export class CloudDriver<Name extends string> implements MachineDriver {
         : waitForState(provider, call, order.name, 'running')
       return toProvidedMachine(await running, call)
     } catch (error) {
-      throw await this.#withLeftOver(error, order, signal)
+      throw await this.#errorWithLeftovers(error, order, signal)
     }
   }
 
   async find(name: string, options: DriverOptions, signal: AbortSignal): Promise<ProvidedMachine | undefined> {
     checkName(name)
-    const call = this.#callOf(options, signal)
+    const call = this.#contextOf(options, signal)
     const machine = await this.#cloud.connect(call).find(name)
     return machine && toProvidedMachine(machine, call)
   }
 
   async act({ name, options }: ProvidedMachine, action: MachineAction, signal: AbortSignal): Promise<void> {
     checkName(name)
-    const call = this.#callOf(options, signal)
+    const call = this.#contextOf(options, signal)
     const provider = this.#cloud.connect(call)
     if (action === 'remove')
       return provider.remove(name).catch(async (error: unknown) => {
-        throw await this.#withLeftOver(error, { name, options }, signal)
+        throw await this.#errorWithLeftovers(error, { name, options }, signal)
       })
     const machine = await provider.find(name)
     if (machine === undefined) {
@@ -116,7 +116,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
   }
 
   async listTagged(options: DriverOptions, signal: AbortSignal): Promise<readonly TaggedResource[]> {
-    const resources = await this.#cloud.connect(this.#callOf(options, signal)).listTagged()
+    const resources = await this.#cloud.connect(this.#contextOf(options, signal)).listTagged()
     // A shared resource outlives the machine that it was created for, and is no leftover while another uses it.
     const remainingMachine = resources.find(({ kind }) => kind === 'server')?.machine
     return resources.map(({ kind, id, machine, isShared }) => ({
@@ -127,7 +127,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
   }
 
   async #lookUp(order: MachineOrder, signal: AbortSignal): Promise<CloudMachine | undefined> {
-    const provider = this.#cloud.connect(this.#callOf(order.options, signal))
+    const provider = this.#cloud.connect(this.#contextOf(order.options, signal))
     return provider.find(order.name).catch(async (error: unknown) => {
       // The region may be unknown. Requesting an offer then throws a better error, which lists the valid regions.
       if (hasCode(error, 'provider-refused')) await this.#offer([order], signal)
@@ -137,7 +137,7 @@ export class CloudDriver<Name extends string> implements MachineDriver {
 
   async #offer(orders: readonly [MachineOrder, ...MachineOrder[]], signal: AbortSignal): Promise<Offer> {
     const [{ options }] = orders
-    const provider = this.#cloud.connect(this.#callOf(options, signal))
+    const provider = this.#cloud.connect(this.#contextOf(options, signal))
     const names = orders.map(({ name }) => name)
     const ignoresAvailability = options.availability === 'ignore'
     const offer = await provider.offer({ names, publicKey: checkOrder(orders[0]), ignoresAvailability })
@@ -155,7 +155,8 @@ export class CloudDriver<Name extends string> implements MachineDriver {
     try {
       await provider.launch(name, checkOrder(order), offer)
     } catch (error) {
-      if (!NOT_CREATED_CODES.some(code => hasCode(error, code))) throw await this.#withLeftOver(error, order, signal)
+      if (!NOT_CREATED_CODES.some(code => hasCode(error, code)))
+        throw await this.#errorWithLeftovers(error, order, signal)
       this.#refused.set(offer, name)
       this.#deps.report?.(name, 'create', `${provider.title} refused it; deleting what was created for it`)
       const isRemoved = await provider.remove(name).then(
@@ -163,24 +164,24 @@ export class CloudDriver<Name extends string> implements MachineDriver {
         () => false,
       )
       const refusal = await withAlternatives(error, offer)
-      throw isRemoved ? refusal : await this.#withLeftOver(refusal, order, signal)
+      throw isRemoved ? refusal : await this.#errorWithLeftovers(refusal, order, signal)
     }
   }
 
-  async #withLeftOver(
+  async #errorWithLeftovers(
     error: unknown,
     { name, options }: Pick<MachineOrder, 'name' | 'options'>,
     signal: AbortSignal,
   ): Promise<unknown> {
     if (signal.aborted) return error
     const all = await this.listTagged(options, signal).catch(() => [])
-    const { region } = optionsOf(this.#callOf(options, signal))
+    const { region } = optionsOf(this.#contextOf(options, signal))
     const command = `shoal machine ls --left-over --driver ${this.#cloud.name} --region ${region}`
     const left = all.filter(({ machine }) => machine === name)
     return withLeftOver(error, name, left, command)
   }
 
-  #callOf(options: DriverOptions, signal: AbortSignal): Call<Name> {
+  #contextOf(options: DriverOptions, signal: AbortSignal): CallContext<Name> {
     const defaults = { ...this.#cloud.defaults, availability: 'check' } as Settings<Name | 'availability'>
     const settings = resolveOptions(this.#cloud.name, defaults, options)
     for (const [name, value] of Object.entries(options))
@@ -192,11 +193,11 @@ export class CloudDriver<Name extends string> implements MachineDriver {
 }
 
 /** The options that describe the machine and are stored: all non-empty ones except `availability`. */
-function optionsOf({ settings }: Call<string>): DriverOptions {
+function optionsOf({ settings }: CallContext<string>): DriverOptions {
   return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== '' && name !== 'availability'))
 }
 
-function toProvidedMachine({ size, ...machine }: CloudMachine, call: Call<string>): ProvidedMachine {
+function toProvidedMachine({ size, ...machine }: CloudMachine, call: CallContext<string>): ProvidedMachine {
   return { ...machine, options: { ...optionsOf(call), ...(size !== undefined && { size }) } }
 }
 
@@ -228,7 +229,7 @@ function withLeftOver(error: unknown, name: string, left: readonly TaggedResourc
 
 export async function power(
   provider: Provider,
-  call: Call<string>,
+  call: CallContext<string>,
   found: CloudMachine,
   action: PowerAction,
 ): Promise<CloudMachine> {
@@ -255,7 +256,7 @@ export async function power(
 
 function waitForState(
   provider: Provider,
-  call: Call<string>,
+  call: CallContext<string>,
   name: string,
   state: 'running' | 'stopped',
 ): Promise<CloudMachine> {

@@ -35,7 +35,7 @@ export interface CloudResource extends TaggedResource {
 }
 
 /** The context of one driver operation: its dependencies, resolved options and abort signal. */
-export interface Call<Name extends string> extends DriverDeps {
+export interface CallContext<Name extends string> extends DriverDeps {
   readonly settings: Settings<Name>
   readonly signal: AbortSignal
 }

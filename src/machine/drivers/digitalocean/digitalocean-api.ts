@@ -1,12 +1,12 @@
 import { readCredential, readEndpoint } from '../cloud/environment.ts'
 import { ProviderApi } from '../cloud/provider-api.ts'
 import { reasonOf, type Refusal } from '../cloud/provider-errors.ts'
-import type { Call } from '../cloud/provider.ts'
+import type { CallContext } from '../cloud/provider.ts'
 
 export const TITLE = 'DigitalOcean'
 const VARIABLES = ['DIGITALOCEAN_ACCESS_TOKEN', 'DIGITALOCEAN_TOKEN']
 
-export function connectDigitalOcean(call: Call<string>): ProviderApi {
+export function connectDigitalOcean(call: CallContext<string>): ProviderApi {
   const token = readCredential(call.environment, VARIABLES, 'a personal access token with write access')
   return new ProviderApi({
     ...call,

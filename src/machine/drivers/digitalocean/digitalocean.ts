@@ -6,7 +6,7 @@ import {
   fingerprintOf,
   PUBLIC_PORTS,
   TAG,
-  type Call,
+  type CallContext,
   type CloudMachine,
   type CloudResource,
   type Offer,
@@ -40,7 +40,7 @@ interface Droplet extends Resource {
   readonly tags: readonly string[]
   readonly networks: { readonly v4?: readonly { readonly type: string; readonly ip_address: string }[] }
 }
-type OceanCall = Call<keyof typeof DEFAULTS>
+type OceanCall = CallContext<keyof typeof DEFAULTS>
 
 export function openDigitalOcean(deps: DriverDeps): MachineDriver {
   return new CloudDriver({ name: 'digitalocean', defaults: DEFAULTS, connect: call => new DigitalOcean(call) }, deps)
@@ -87,7 +87,7 @@ class DigitalOcean implements Provider {
     // A firewall can only name a tag that exists.
     await this.#ensure('/v2/tags', { name: TAG }, () => unlessMissing(this.#api.send('GET', `/v2/tags/${TAG}`)))
     await this.#ensure('/v2/firewalls', firewallOf(name), async () =>
-      (await this.#shared()).find(({ kind }) => kind === 'firewall'),
+      (await this.#listShared()).find(({ kind }) => kind === 'firewall'),
     )
     const droplet = {
       name,
@@ -111,7 +111,7 @@ class DigitalOcean implements Provider {
     await waitFor(`${name} to be deleted`, this.#call, async () => (await this.find(name)) === undefined)
     await this.#delete(`/v2/tags/${tag}`)
     if ((await this.#droplets({ tag_name: TAG })).length > 0) return
-    for (const { path } of await this.#shared()) await this.#delete(path)
+    for (const { path } of await this.#listShared()) await this.#delete(path)
     await this.#delete(`/v2/tags/${TAG}`)
   }
 
@@ -121,10 +121,10 @@ class DigitalOcean implements Provider {
       id: String(id),
       machine: tags.find(tag => tag.startsWith(`${TAG}:`))?.slice(TAG.length + 1) ?? name,
     }))
-    return [...servers, ...(await this.#shared())]
+    return [...servers, ...(await this.#listShared())]
   }
 
-  async #shared(): Promise<(CloudResource & { readonly path: string })[]> {
+  async #listShared(): Promise<(CloudResource & { readonly path: string })[]> {
     const found = []
     for (const { kind, path, field } of SHARED)
       for (const { id, name } of await list<Resource>(this.#api, path, field))

@@ -1,6 +1,6 @@
 import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessForbidden, unlessMissing } from '../cloud/provider-errors.ts'
-import type { Call, Offer, Request } from '../cloud/provider.ts'
+import type { CallContext, Offer, Request } from '../cloud/provider.ts'
 import { chooseSize, quotaObstacle, type Obstacle, type Size } from '../cloud/sizes.ts'
 import { unknownChoice } from '../driver-options.ts'
 import { list, TITLE } from './digitalocean-api.ts'
@@ -9,7 +9,7 @@ interface Region {
   readonly slug: string
   readonly available: boolean
 }
-interface Plan extends Region {
+interface DropletSize extends Region {
   readonly regions: readonly string[]
   readonly vcpus: number
   readonly memory: number
@@ -31,16 +31,16 @@ interface Account {
 
 export async function offerOf(
   api: ProviderApi,
-  { settings }: Call<'region' | 'size' | 'image'>,
+  { settings }: CallContext<'region' | 'size' | 'image'>,
   request: Request,
 ): Promise<Offer> {
   const { region, size } = settings
   const regions = (await list<Region>(api, '/v2/regions', 'regions')).flatMap(one => (one.available ? one.slug : []))
   if (!regions.includes(region)) throw unknownChoice('region', region, `at ${TITLE}`, regions)
   const image = await readImage(api, settings.image)
-  const plans = await list<Plan>(api, '/v2/sizes', 'sizes')
+  const plans = await list<DropletSize>(api, '/v2/sizes', 'sizes')
   const overLimit = await checkAccount(api, request.names.length)
-  const obstacleIn = (place: string, plan: Plan): Obstacle | undefined => {
+  const obstacleIn = (place: string, plan: DropletSize): Obstacle | undefined => {
     if (!plan.available || !plan.regions.includes(place)) return { text: 'it is not available there' }
     if (!image.regions.includes(place)) return { text: `the image ${settings.image} is not available there` }
     const diskNeeded = image.min_disk_size ?? 0

@@ -4,7 +4,7 @@ import { decodeOrThrow } from '../../../base/text/decode-text.ts'
 import { badCredentials, checkEndpoint, readCredential, readEndpoint, readVariable } from '../cloud/environment.ts'
 import { oauthBearer, ProviderApi } from '../cloud/provider-api.ts'
 import { reasonOf, type Refusal } from '../cloud/provider-errors.ts'
-import type { Call } from '../cloud/provider.ts'
+import type { CallContext } from '../cloud/provider.ts'
 import type { DriverDeps } from '../driver.ts'
 
 export const TITLE = 'Google Cloud'
@@ -52,7 +52,7 @@ function readKey(path: string): ServiceAccount | undefined {
   return undefined
 }
 
-export function connectCompute(call: Call<string>): ProviderApi {
+export function connectCompute(call: CallContext<string>): ProviderApi {
   const account = readAccount(call.environment)
   const variables = 'token' in account ? `${TOKEN_VARIABLE}, which lasts an hour` : VARIABLE
   const common = { ...call, title: TITLE, variables, secrets: [] }

@@ -3,7 +3,15 @@ import { badCredentials, readVariable } from '../cloud/environment.ts'
 import type { ApiRequest, ProviderApi } from '../cloud/provider-api.ts'
 import { unlessExists, unlessMissing, type Refusal } from '../cloud/provider-errors.ts'
 import { CLUSTER_PORTS, PUBLIC_PORTS, requestIdOf, TAG } from '../cloud/provider.ts'
-import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
+import type {
+  CallContext,
+  CloudMachine,
+  CloudResource,
+  Offer,
+  PowerAction,
+  Provider,
+  Request,
+} from '../cloud/provider.ts'
 import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { connectCompute, list, readAccount, refusalOf, TITLE } from './compute-api.ts'
@@ -45,7 +53,7 @@ interface Operation {
   readonly status: string
   readonly error?: { readonly errors: readonly Refusal[] }
 }
-type GoogleCall = Call<keyof typeof DEFAULTS>
+type GoogleCall = CallContext<keyof typeof DEFAULTS>
 
 export function openGoogle(deps: DriverDeps): MachineDriver {
   const { environment } = deps

@@ -1,6 +1,6 @@
 import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessForbidden, unlessMissing } from '../cloud/provider-errors.ts'
-import type { Call, Offer, Request } from '../cloud/provider.ts'
+import type { CallContext, Offer, Request } from '../cloud/provider.ts'
 import { chooseSize, quotaObstacle, type Catalog, type Quota, type Size } from '../cloud/sizes.ts'
 import { badOption, unknownChoice, wholeNumber } from '../driver-options.ts'
 import { list, TITLE } from './compute-api.ts'
@@ -27,7 +27,7 @@ interface Usage {
   readonly limit: number
   readonly usage: number
 }
-type Settings = Call<'region' | 'size' | 'image' | 'disk' | 'network'>['settings']
+type Settings = CallContext<'region' | 'size' | 'image' | 'disk' | 'network'>['settings']
 
 /** @param project the project's resource path */
 export async function offerOf(api: ProviderApi, project: string, settings: Settings, request: Request): Promise<Offer> {

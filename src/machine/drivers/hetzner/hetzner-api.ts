@@ -1,11 +1,11 @@
 import { readCredential, readEndpoint } from '../cloud/environment.ts'
 import { ProviderApi } from '../cloud/provider-api.ts'
 import { reasonOf, type Refusal } from '../cloud/provider-errors.ts'
-import type { Call } from '../cloud/provider.ts'
+import type { CallContext } from '../cloud/provider.ts'
 
 export const TITLE = 'Hetzner'
 
-export function connectHetzner(call: Call<string>): ProviderApi {
+export function connectHetzner(call: CallContext<string>): ProviderApi {
   const token = readCredential(call.environment, ['HCLOUD_TOKEN'], 'a read and write API token of the project')
   return new ProviderApi({
     ...call,

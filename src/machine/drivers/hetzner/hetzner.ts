@@ -2,11 +2,19 @@ import { CloudDriver } from '../cloud/cloud-driver.ts'
 import type { ProviderApi } from '../cloud/provider-api.ts'
 import { unlessMissing } from '../cloud/provider-errors.ts'
 import { fingerprintOf, PRIVATE_SUBNET, PUBLIC_PORTS, TAG } from '../cloud/provider.ts'
-import type { Call, CloudMachine, CloudResource, Offer, PowerAction, Provider, Request } from '../cloud/provider.ts'
+import type {
+  CallContext,
+  CloudMachine,
+  CloudResource,
+  Offer,
+  PowerAction,
+  Provider,
+  Request,
+} from '../cloud/provider.ts'
 import type { DriverDeps, MachineDriver } from '../driver.ts'
 import { waitFor } from '../wait-for.ts'
 import { connectHetzner, list, refusalOf, TITLE } from './hetzner-api.ts'
-import { networkZoneOf, offerOf } from './offer.ts'
+import { locationsInZoneOf, offerOf } from './offer.ts'
 
 const DEFAULTS = { region: 'nbg1', size: '', image: 'debian-13' }
 const POWER = { start: 'poweron', stop: 'shutdown', kill: 'poweroff' }
@@ -42,7 +50,7 @@ interface ActionResponse {
   readonly actions?: readonly Action[]
   readonly next_actions?: readonly Action[]
 }
-type HetznerCall = Call<keyof typeof DEFAULTS>
+type HetznerCall = CallContext<keyof typeof DEFAULTS>
 
 export function openHetzner(deps: DriverDeps): MachineDriver {
   return new CloudDriver({ name: 'hetzner', defaults: DEFAULTS, connect: call => new Hetzner(call) }, deps)
@@ -83,7 +91,7 @@ class Hetzner implements Provider {
   async launch(name: string, publicKey: string, { size }: Offer): Promise<void> {
     const { region, image } = this.#call.settings
     const labels = { [TAG]: name }
-    const [{ network_zone: zone }] = await networkZoneOf(this.#api, region)
+    const [{ network_zone: zone }] = await locationsInZoneOf(this.#api, region)
     const fingerprint = fingerprintOf(publicKey)
     // A project holds a key only once, so one that the user has uploaded is used as it is.
     const keyName = `${TAG}-${fingerprint.replaceAll(':', '')}`

@@ -1,5 +1,5 @@
 import type { ProviderApi } from '../cloud/provider-api.ts'
-import type { Call, Offer, Request } from '../cloud/provider.ts'
+import type { CallContext, Offer, Request } from '../cloud/provider.ts'
 import { chooseSize, type Obstacle, type Size } from '../cloud/sizes.ts'
 import { unknownChoice } from '../driver-options.ts'
 import { list, TITLE } from './hetzner-api.ts'
@@ -35,7 +35,7 @@ interface Image {
 }
 
 /** The locations that share a private network with the region, the region first. */
-export async function networkZoneOf(api: ProviderApi, region: string): Promise<readonly [Location, ...Location[]]> {
+export async function locationsInZoneOf(api: ProviderApi, region: string): Promise<readonly [Location, ...Location[]]> {
   const all = await list<Location>(api, 'locations')
   const selected = all.find(({ name }) => name === region)
   if (selected === undefined) throw unknownChoice('region', region, `at ${TITLE}`, namesOf(all))
@@ -45,35 +45,41 @@ export async function networkZoneOf(api: ProviderApi, region: string): Promise<r
 /** Checks the region, size and image. Quotas are not checked, because Hetzner's API does not report them. */
 export async function offerOf(
   api: ProviderApi,
-  { settings, clock }: Call<'region' | 'size' | 'image'>,
+  { settings, clock }: CallContext<'region' | 'size' | 'image'>,
   request: Request,
 ): Promise<Offer> {
   const { region, size, image } = settings
-  const [, ...neighbours] = await networkZoneOf(api, region)
+  const [, ...neighbours] = await locationsInZoneOf(api, region)
   const types = await list<ServerType>(api, 'server_types')
   const images = await list<Image>(api, 'images', { status: 'available' })
-  const builds = images.filter(({ id, name }) => name === image || String(id) === image)
-  const [first] = builds
+  const imageVariants = images.filter(({ id, name }) => name === image || String(id) === image)
+  const [first] = imageVariants
   if (first === undefined) throw unknownChoice('image', image, `at ${TITLE}`, namesOf(images))
   const { currency } = (await api.json<{ pricing: { currency: string } }>('GET', '/pricing')).pricing
-  const sizeIn = (place: string) => (type: ServerType) => sizeOf(type, place, builds, currency, clock.nowMs())
+  const sizeIn = (place: string) => (type: ServerType) => sizeOf(type, place, imageVariants, currency, clock.nowMs())
   const catalog = {
     title: TITLE,
     region,
     sizes: types.map(sizeIn(region)),
     wanted: size === '' ? DEFAULT_SIZES : [size],
-    image: builds.length > 1 ? undefined : { name: image, architecture: architectureOf(first) },
+    image: imageVariants.length > 1 ? undefined : { name: image, architecture: architectureOf(first) },
     regionsWith: async ({ name }: Size) =>
       namesOf(neighbours).filter(place => types.map(sizeIn(place)).some(one => one.name === name && !one.obstacle)),
   }
   return { ...(await chooseSize(catalog, request)), image: first.name ?? `${image} (${first.os_flavor})` }
 }
 
-function sizeOf(type: ServerType, region: string, builds: readonly Image[], currency: string, nowMs: number): Size {
+function sizeOf(
+  type: ServerType,
+  region: string,
+  imageVariants: readonly Image[],
+  currency: string,
+  nowMs: number,
+): Size {
   const price = type.prices.find(({ location }) => location === region)
   const place = type.locations.find(({ name }) => name === region)
   const unavailableAfter = place?.deprecation?.unavailable_after
-  const diskNeeded = builds.find(({ architecture }) => architecture === type.architecture)?.disk_size ?? 0
+  const diskNeeded = imageVariants.find(({ architecture }) => architecture === type.architecture)?.disk_size ?? 0
   const obstacle = (): Obstacle | undefined => {
     if (place === undefined) return { text: 'it is not offered there' }
     if (unavailableAfter !== undefined && Date.parse(unavailableAfter) <= nowMs)

@@ -20,10 +20,10 @@ export const FOLLOW_PLANTS: readonly Plant[] = [
     edits: [
       {
         file: 'src/cli/stack/pin-request.ts',
-        from: 'const range = updatedRangeIn(',
+        from: 'const range = autoUpdateRangeIn(',
         to:
           'if (hasAutoUpdate(service.Spec?.Labels) && !hasAutoUpdate(wanted.Labels)) return false;' +
-          'const range = updatedRangeIn(',
+          'const range = autoUpdateRangeIn(',
       },
     ],
   },

@@ -33,7 +33,7 @@ export const VOLUME_PLANTS: readonly Plant[] = [
     name: 'failover-untold',
     what: 'a failover loses writes, and no alert tells of it',
     invariant: 'AlertsOnce',
-    edits: [{ file: 'manager/troubles/data-findings.ts', from: 'nowMs > atMs + EVENT_MS', to: 'true' }],
+    edits: [{ file: 'manager/troubles/data-findings.ts', from: 'nowMs > atMs + EVENT_RETENTION_MS', to: 'true' }],
   },
   {
     name: 'lease-not-enforced',

@@ -57,7 +57,7 @@ export class TraefikMiddlewares {
       first.label,
       effects.flatMap(effect => effect.steps),
     )
-    if (!matchesLegacyOrder(steps)) this.#report.newer(first.label)
+    if (!matchesLegacyOrder(steps)) this.#report.needsNewerNodes(first.label)
     const unknown = named.find(({ name }) => !this.#options.has(name))
     if (unknown === undefined) return { steps, redirects }
     const text = `no label of this service defines the middleware "${shown(unknown.name)}"; add its labels here`
@@ -100,7 +100,7 @@ export class TraefikMiddlewares {
       seen.add(name)
       const options = this.#options.get(name)
       const members = options?.label('chain.middlewares')
-      if (members !== undefined) options?.finish(CHAIN)
+      if (members !== undefined) options?.finish(OTHER_OPTIONS_OF_CHAIN)
       if (members === undefined) found.push({ name, label })
       else this.#effects.set(name, { steps: [] })
       for (const member of namesOf(members)) add(member, [...chains, name])
@@ -110,7 +110,7 @@ export class TraefikMiddlewares {
   }
 }
 
-const CHAIN: UnreadOptions = {
+const OTHER_OPTIONS_OF_CHAIN: UnreadOptions = {
   unsupported: { '*': 'a middleware is of one kind, and this one is a chain already; name it apart' },
 }
 const TOO_MANY = `a router has at most ${COUNT_MAX} middlewares`

@@ -71,8 +71,9 @@ function readBasicAuth(options: TraefikOptions): Effect {
   // Leave the error to finish(), which refuses `usersfile` by name.
   if (users === undefined && options.has('usersfile')) return { steps: [] }
   // 0.1.0 takes a comment for a user, and needs commas between lines.
-  if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user))) options.report.newer(users)
-  const userHeader = options.readNewer('headerfield', label => readHeaderName(label, label.value.trim()))
+  if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user)))
+    options.report.needsNewerNodes(users)
+  const userHeader = options.readForNewerNodes('headerfield', label => readHeaderName(label, label.value.trim()))
   const auth = {
     kind: 'auth',
     users: { users: readUsers(users ?? options.required('users')) },
@@ -92,15 +93,15 @@ function readForwardAuth(options: TraefikOptions): Effect {
     const found = options.readLenient(option, readHeaderNames)
     return found?.length === 0 ? undefined : found
   }
-  for (const [option, usual] of ACCEPTED_VALUES) {
-    options.accept(option, usual)
-    if (options.has(option)) options.report.newer(options.first)
+  for (const [option, acceptedValues] of ACCEPTED_VALUES) {
+    options.accept(option, acceptedValues)
+    if (options.has(option)) options.report.needsNewerNodes(options.first)
   }
   const all: ForwardAuth = {
     address,
     isUnverified: /^(?:1|t|true)$/i.test(options.label('tls.insecureskipverify')?.value.trim() ?? ''),
     responseHeaders: headers === undefined ? [] : names.map(name => readHeaderName(headers, name)),
-    responsePattern: options.readNewer('authresponseheadersregex', label =>
+    responsePattern: options.readForNewerNodes('authresponseheadersregex', label =>
       label.value.trim() === '' ? undefined : readPattern(label),
     ),
     requestHeaders: listed('authrequestheaders'),
@@ -112,7 +113,7 @@ function readForwardAuth(options: TraefikOptions): Effect {
     // Not for an address that is a bare service name, since no client could follow a redirect to it.
     resolvesLocation:
       options.readLenient('preservelocationheader', readFlag) !== true && /[.:]/.test(new URL(address).hostname),
-    signInUrl: options.readNewer('authsigninurl', readUrl),
+    signInUrl: options.readForNewerNodes('authsigninurl', readUrl),
     answerBytesMax: options.readLenient('maxresponsebodysize', label =>
       label.value.trim() === '-1' ? undefined : readCount(label),
     ),

@@ -5,7 +5,7 @@ import type { TraefikOptions, UnreadOptions } from './options.ts'
 
 const REMOVED = 'no effect, as in Traefik 3'
 
-export const UNREAD_HEADERS: UnreadOptions = {
+export const UNREAD_HEADER_OPTIONS: UnreadOptions = {
   noted: { sslforcehost: REMOVED, sslhost: REMOVED, ssltemporaryredirect: REMOVED },
   unsupported: {
     accesscontrolalloworigin: 'Traefik 3 does not have it; write accesscontrolalloworiginlist',

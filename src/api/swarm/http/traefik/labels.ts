@@ -2,12 +2,12 @@ import { similar } from '../../../../base/text/closest.ts'
 import type { Labels } from '../../labels/label-values.ts'
 import type { HttpRoute } from '../http-route.ts'
 import { badLabelText, badValue, ROUTES_MAX } from '../http-values.ts'
-import { joinFronts } from '../join-fronts.ts'
+import { mergeRouters } from '../merge-routers.ts'
 import type { LabelReport } from '../label-report.ts'
 import { TraefikMiddlewares } from './combined.ts'
 import { labelsUnder, readTraefikConfig } from './config.ts'
-import { byPriority } from './priorities.ts'
-import { readTraefikRouter, type Front } from './routers.ts'
+import { applyPriorities } from './priorities.ts'
+import { readTraefikRouter, type RouterBinding } from './routers.ts'
 import { TraefikServices } from './services.ts'
 
 const SECTIONS = ['enable', 'http', 'tcp', 'udp', 'tls', 'docker', 'swarm']
@@ -46,14 +46,15 @@ export function readTraefikLabels(
   const config = readTraefikConfig(labels, report)
   const middlewares = new TraefikMiddlewares(config.middlewares, report)
   const services = new TraefikServices(config.services, port)
-  const fronts: Front[] = []
+  const bindings: RouterBinding[] = []
   for (const [name, options] of config.routers) {
-    for (const front of readTraefikRouter(name, options, { services, middlewares, ordersCertificates }))
-      fronts.push(front)
+    for (const binding of readTraefikRouter(name, options, { services, middlewares, ordersCertificates }))
+      bindings.push(binding)
     // Two routers make one route, and each may be for both plain HTTP and HTTPS.
-    if (fronts.length > 4 * ROUTES_MAX) throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
+    if (bindings.length > 4 * ROUTES_MAX)
+      throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
   }
-  if (fronts.length === 0) {
+  if (bindings.length === 0) {
     const missing = 'no router; add traefik.http.routers.NAME.rule=Host(`app.example.com`)'
     if (config.services.size > 0) throw badLabelText({ name: 'traefik.enable' }, missing)
     report.noteNoRouter(missing)
@@ -61,8 +62,8 @@ export function readTraefikLabels(
   }
   middlewares.noteUnused()
   services.noteUnused()
-  const routes = joinFronts(byPriority(fronts, report), report)
-  const [first] = fronts as [Front]
+  const routes = mergeRouters(applyPriorities(bindings, report), report)
+  const [first] = bindings as [RouterBinding]
   if (routes.length > 2 * ROUTES_MAX) throw badLabelText(first.label, `a service has at most ${ROUTES_MAX} routes`)
   return routes
 }

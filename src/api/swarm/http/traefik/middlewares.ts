@@ -11,7 +11,7 @@ import {
   replacementOf,
 } from '../step-values.ts'
 import { GUARDS } from './guards.ts'
-import { readTraefikHeaders, UNREAD_HEADERS } from './headers.ts'
+import { readTraefikHeaders, UNREAD_HEADER_OPTIONS } from './headers.ts'
 import type { TraefikOptions, UnreadOptions } from './options.ts'
 
 /** What a middleware does. */
@@ -63,7 +63,7 @@ export const KINDS: ReadonlyMap<string, MiddlewareKind> = new Map<string, Middle
       },
     },
   ],
-  ['headers', { read: options => ({ steps: readTraefikHeaders(options) }), ...UNREAD_HEADERS }],
+  ['headers', { read: options => ({ steps: readTraefikHeaders(options) }), ...UNREAD_HEADER_OPTIONS }],
   ['redirectregex', { read: readRegexRedirect }],
   ['redirectscheme', { read: readSchemeRedirect }],
   ['replacepath', { read: newerKind(options => ({ kind: 'replacePath', path: pathOf(options.required('path')) })) }],
@@ -113,7 +113,7 @@ function singleStep(step: HttpStep): Effect {
 /** Wraps the parser of a middleware that 0.1.0 refused, to report that it needs newer nodes. */
 function newerKind(read: (options: TraefikOptions) => HttpStep): MiddlewareKind['read'] {
   return options => {
-    options.report.newer(options.first)
+    options.report.needsNewerNodes(options.first)
     return singleStep(read(options))
   }
 }
@@ -142,7 +142,7 @@ function readBuffering(options: TraefikOptions): Effect {
 }
 
 function readCompress(options: TraefikOptions): Effect {
-  options.report.newer(options.first)
+  options.report.needsNewerNodes(options.first)
   const isOn = options.readLenient('', readFlag) ?? true
   options.accept('encodings', /(?:^|,) *gzip *(?:,|$)/)
   const included = options.readLenient('includedcontenttypes', readMediaTypes) ?? []

@@ -74,17 +74,17 @@ export class TraefikOptions {
   }
 
   /** Reads an option that 0.1.0 refused, and reports that it needs newer nodes. */
-  readNewer<T>(option: string, reader: (label: Label) => T): T | undefined {
+  readForNewerNodes<T>(option: string, reader: (label: Label) => T): T | undefined {
     const label = this.label(option)
     if (label === undefined) return undefined
-    this.report.newer(label)
+    this.report.needsNewerNodes(label)
     return reader(label)
   }
 
   /** Reads an option that 0.1.0 ignored: an invalid value is unsupported, and counts as absent. */
   readLenient<T>(option: string, reader: (label: Label) => T): T | undefined {
     this.#lenient.add(option)
-    return this.readNewer(option, label => this.report.attempt(label, reader))
+    return this.readForNewerNodes(option, label => this.report.attempt(label, reader))
   }
 
   /** Marks an option as read if its value asks for what the ingress does anyway. */

@@ -5,7 +5,7 @@ import { badLabelText, badValue, shown, type Label } from '../http-values.ts'
 import type { LabelReport } from '../label-report.ts'
 import { lacksGuardOf } from '../route-parts.ts'
 import type { TraefikOptions } from './options.ts'
-import type { Front } from './routers.ts'
+import type { RouterBinding } from './routers.ts'
 
 /** Traefik tries routers by descending priority: the `priority` option, or else the length of the rule. */
 export interface Priority {
@@ -27,15 +27,15 @@ export function readPriority(options: TraefikOptions, rule: Label): Priority {
  * longest path, so the shadowed router is given the other's settings.
  * @throws ShoalError `invalid-spec` when a path is protected only by the length of a rule
  */
-export function byPriority(fronts: readonly Front[], report: LabelReport): readonly Front[] {
-  const highestFirst = fronts.toSorted((a, b) => b.priority.value - a.priority.value)
+export function applyPriorities(routers: readonly RouterBinding[], report: LabelReport): readonly RouterBinding[] {
+  const highestFirst = routers.toSorted((a, b) => b.priority.value - a.priority.value)
   const byHost = groupBy(highestFirst, ({ host }) => host)
-  return fronts.map(inner => {
+  return routers.map(inner => {
     const ofHost = byHost.get(inner.host) ?? []
     const outers = ofHost.filter(other => shadows(other, inner))
     // Version 0.1.0 refused a router that is shadowed by one with different access controls, even on the other port.
     if (outers.some(({ target }) => hasDifferentGuards(target.middlewares, inner.target.middlewares)))
-      report.newer(inner.label)
+      report.needsNewerNodes(inner.label)
     const outer = outers.find(({ serves }) => (serves === 'secure') === (inner.serves === 'secure'))
     if (outer === undefined || isDeepStrictEqual(outer.target, inner.target)) return inner
     const isSecured = ofHost.some(
@@ -49,7 +49,7 @@ function hasDifferentGuards(outer: HttpMiddlewares, inner: HttpMiddlewares): boo
   return lacksGuardOf({}, outer) && (lacksGuardOf(inner, outer) || lacksGuardOf(outer, inner))
 }
 
-function shadows(outer: Front, inner: Front): boolean {
+function shadows(outer: RouterBinding, inner: RouterBinding): boolean {
   return (
     outer.priority.value > inner.priority.value &&
     inner.serves !== 'redirect' &&
@@ -64,7 +64,12 @@ function shadows(outer: Front, inner: Front): boolean {
  * it, and `inner` never loses its protection.
  * @param keepsRoute false if `outer` only redirects to HTTPS, and no HTTPS router has the path of `inner`
  */
-function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
+function resolveShadowed(
+  inner: RouterBinding,
+  outer: RouterBinding,
+  keepsRoute: boolean,
+  report: LabelReport,
+): RouterBinding {
   const place = `${inner.host}${inner.path}`
   const [innerMiddlewares, outerMiddlewares] = [inner.target.middlewares, outer.target.middlewares]
   const priorityLabel = outer.priority.label ?? inner.priority.label
@@ -75,7 +80,7 @@ function resolveShadowed(inner: Front, outer: Front, keepsRoute: boolean, report
     outer.missing === undefined &&
     !lacksGuardOf(outerMiddlewares, innerMiddlewares)
   ) {
-    report.newer(priorityLabel)
+    report.needsNewerNodes(priorityLabel)
     return { ...inner, serves: outer.serves, target: outer.target }
   }
   if (lacksGuardOf(innerMiddlewares, outerMiddlewares) && outer.serves !== 'redirect')

@@ -13,7 +13,7 @@ import type { TraefikServices } from './services.ts'
 const SAMPLE_PATHS = ['/', '/a/b?c=d']
 
 /** What a router does with a host and path on one port. */
-export interface Front {
+export interface RouterBinding {
   /** The router's rule. */
   readonly label: Label
   readonly host: string
@@ -34,7 +34,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ...['webinsecure', 'insecure'].map(name => [name, 'web'] as const),
   ...['websecured', 'secure', 'webssl', 'webtls'].map(name => [name, 'websecure'] as const),
 ])
-const TASK_HOST: HttpStep = { kind: 'taskHost' }
+const SET_HOST_TO_TASK_ADDRESS: HttpStep = { kind: 'taskHost' }
 const UNREAD: UnreadOptions = {
   noted: {
     'observability.metrics': 'no effect: the ingress counts all requests',
@@ -57,7 +57,7 @@ export interface RouterDeps {
 }
 
 /** @throws ShoalError `invalid-spec` for a router that the ingress cannot implement */
-export function readTraefikRouter(name: string, options: TraefikOptions, deps: RouterDeps): readonly Front[] {
+export function readTraefikRouter(name: string, options: TraefikOptions, deps: RouterDeps): readonly RouterBinding[] {
   const rule = options.label('rule')
   if (rule === undefined)
     throw badLabelText(options.first, `the rule is missing; add traefik.http.routers.${shown(name)}.rule=Host(\`…\`)`)
@@ -77,11 +77,14 @@ export function readTraefikRouter(name: string, options: TraefikOptions, deps: R
   const priority = readPriority(options, rule)
   options.accept('observability.accesslogs', /^(?:1|t|true)$/i)
   options.finish(UNREAD)
-  const all: readonly HttpStep[] = [...combined.steps, ...(service.hidesHost === true ? [TASK_HOST] : [])]
+  const all: readonly HttpStep[] = [
+    ...combined.steps,
+    ...(service.hidesHost === true ? [SET_HOST_TO_TASK_ADDRESS] : []),
+  ]
   return ports.flatMap(serves => {
     const steps = stepsFor(serves, all)
     const sticky = serves === 'redirect' ? undefined : service.sticky
-    return matches.map(({ host, path, exact }): Front => {
+    return matches.map(({ host, path, exact }): RouterBinding => {
       if (serves === 'secure' && deps.ordersCertificates) checkCertifiable(rule, host, report)
       const middlewares = {
         ...(steps.length === 0 ? {} : { steps }),
@@ -94,7 +97,7 @@ export function readTraefikRouter(name: string, options: TraefikOptions, deps: R
 }
 
 /** The steps for one port. A redirect to HTTPS is dropped on HTTPS, and is the last step on plain HTTP. */
-function stepsFor(serves: Front['serves'], steps: readonly HttpStep[]): readonly HttpStep[] {
+function stepsFor(serves: RouterBinding['serves'], steps: readonly HttpStep[]): readonly HttpStep[] {
   if (serves !== 'redirect') return steps.filter(({ kind }) => kind !== 'redirectScheme')
   const at = steps.findIndex(({ kind }) => kind === 'redirectScheme')
   // A regex redirect was only tried on sample URLs, so add a catch-all: no request may reach the tasks unprotected.
@@ -102,7 +105,7 @@ function stepsFor(serves: Front['serves'], steps: readonly HttpStep[]): readonly
 }
 
 /** Without entry points Traefik listens on all of them, and an entry point for HTTPS may bring its own TLS. */
-function portsOf(options: TraefikOptions, redirectsToHttps: boolean): readonly Front['serves'][] {
+function portsOf(options: TraefikOptions, redirectsToHttps: boolean): readonly RouterBinding['serves'][] {
   const label = options.label('entrypoints')
   const names = listOf(label?.value ?? '').map(entryPoint)
   const unknown = names.find(name => ![...PLAIN, ...SECURE].includes(name))
@@ -149,7 +152,7 @@ function classifyRedirects(
       (['http', 'https'] as const).map(scheme => outcomeForAllSamples(redirect, scheme, host.replace('*', 'a'))),
     )
     const found = outcomes.flat().filter(each => each !== undefined)
-    if (found.length === 0 || found.includes('elsewhere')) report.newer(redirect.label)
+    if (found.length === 0 || found.includes('elsewhere')) report.needsNewerNodes(redirect.label)
     secures ||= outcomes.some(([plain]) => plain === 'https')
   }
   return secures

@@ -83,7 +83,7 @@ export class TraefikServices {
     if (scheme !== undefined && protocol === undefined) throw badValue(scheme, PROTOCOLS.join(', '))
     const host = options.label('loadbalancer.passhostheader')
     const hidesHost = host !== undefined && !readFlag(host)
-    if (hidesHost) options.report.newer(host)
+    if (hidesHost) options.report.needsNewerNodes(host)
     options.accept('loadbalancer.strategy', /^wrr$/i)
     const service = {
       protocol: protocol ?? 'http',

@@ -4,7 +4,7 @@ import type { HttpRoute } from './http-route.ts'
 import { badLabelText, shown } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'
 import { lacksGuardOf } from './route-parts.ts'
-import type { Front } from './traefik/routers.ts'
+import type { RouterBinding } from './traefik/routers.ts'
 
 const NO_HTTPS_ROUTER = 'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true'
 
@@ -13,25 +13,29 @@ const NO_HTTPS_ROUTER = 'it redirects to HTTPS, and no router is there; add one 
  * plain HTTP is redirected.
  * @throws ShoalError `invalid-spec` if routers contradict each other, or all redirect to HTTPS and none serves it
  */
-export function joinFronts(fronts: readonly Front[], report: LabelReport): readonly HttpRoute[] {
-  const routes = [...groupBy(fronts, ({ host }) => host).values()].flatMap(hostRouters =>
+export function mergeRouters(routers: readonly RouterBinding[], report: LabelReport): readonly HttpRoute[] {
+  const routes = [...groupBy(routers, ({ host }) => host).values()].flatMap(hostRouters =>
     [...groupBy(hostRouters, ({ path, exact }) => `${exact ? '=' : ''}${path}`).values()].flatMap(
-      group => joinGroup(group, hostRouters, report) ?? [],
+      group => mergeGroup(group, hostRouters, report) ?? [],
     ),
   )
-  const [first] = fronts
+  const [first] = routers
   if (routes.length === 0 && first !== undefined) throw badLabelText(first.label, NO_HTTPS_ROUTER)
   return routes
 }
 
-function isSecure({ serves }: Front): boolean {
+function isSecure({ serves }: RouterBinding): boolean {
   return serves === 'secure'
 }
 
-function joinGroup(group: readonly Front[], hostRouters: readonly Front[], report: LabelReport): HttpRoute | undefined {
+function mergeGroup(
+  group: readonly RouterBinding[],
+  hostRouters: readonly RouterBinding[],
+  report: LabelReport,
+): HttpRoute | undefined {
   const isHostSecured = hostRouters.some(isSecure)
   const secure = highestPriority(group.filter(isSecure), report)
-  const plainRouters = group.filter(front => !isSecure(front) && !isReplacedByRedirect(front, isHostSecured, report))
+  const plainRouters = group.filter(router => !isSecure(router) && !isReplacedByRedirect(router, isHostSecured, report))
   if (secure !== undefined) {
     const plain = highestPriority(plainRouters, report, 'beside HTTPS') ?? coveringRedirect(secure, hostRouters)
     return { ...hostAndPathOf(secure), ...secure.target, tls: 'auto', ...plainPart(secure, plain, report) }
@@ -43,14 +47,14 @@ function joinGroup(group: readonly Front[], hostRouters: readonly Front[], repor
   return plain === undefined ? undefined : { ...hostAndPathOf(plain), ...plain.target, tls: 'off', redirect: false }
 }
 
-function hostAndPathOf({ host, path, exact }: Front): Pick<HttpRoute, 'host' | 'path' | 'exact'> {
+function hostAndPathOf({ host, path, exact }: RouterBinding): Pick<HttpRoute, 'host' | 'path' | 'exact'> {
   return { host, path, ...(exact ? { exact } : {}) }
 }
 
 /** The plain HTTP router with the longest matching prefix, if it redirects. One router often redirects a whole host. */
-function coveringRedirect({ path }: Front, hostRouters: readonly Front[]): Front | undefined {
+function coveringRedirect({ path }: RouterBinding, hostRouters: readonly RouterBinding[]): RouterBinding | undefined {
   const [nearest] = hostRouters
-    .filter(front => !isSecure(front) && !front.exact && path.startsWith(front.path))
+    .filter(router => !isSecure(router) && !router.exact && path.startsWith(router.path))
     .sort((a, b) => b.path.length - a.path.length)
   return nearest?.serves === 'redirect' ? nearest : undefined
 }
@@ -60,8 +64,8 @@ function coveringRedirect({ path }: Front, hostRouters: readonly Front[]): Front
  * unprotected HTTP router is usually harmless only because its entry point redirects, which the labels do not show.
  */
 function plainPart(
-  secure: Front,
-  plain: Front | undefined,
+  secure: RouterBinding,
+  plain: RouterBinding | undefined,
   report: LabelReport,
 ): Pick<HttpRoute, 'redirect' | 'plain'> {
   if (plain === undefined) return { redirect: true }
@@ -72,7 +76,7 @@ function plainPart(
     report.unsupported(plain.label, `${text}; give this router the same middlewares, or a redirectscheme`)
     return { redirect: true }
   }
-  report.newer(plain.label)
+  report.needsNewerNodes(plain.label)
   return { redirect: false, plain: plain.target }
 }
 
@@ -80,7 +84,7 @@ function plainPart(
  * Whether a router with undefined middlewares is replaced by a redirect to HTTPS. Many stacks define their redirect
  * middleware in the labels of Traefik's own service.
  */
-function isReplacedByRedirect({ missing, label }: Front, isHostSecured: boolean, report: LabelReport): boolean {
+function isReplacedByRedirect({ missing, label }: RouterBinding, isHostSecured: boolean, report: LabelReport): boolean {
   if (missing === undefined) return false
   if (!isHostSecured) throw missing
   report.note(label, 'plain HTTP is redirected to HTTPS, as its middlewares are not in these labels')
@@ -92,9 +96,13 @@ function isReplacedByRedirect({ missing, label }: Front, isHostSecured: boolean,
  * priority label: rule length does not settle the conflict.
  * @param place set for plain HTTP routers beside an HTTPS router, whose protection plainPart() checks instead
  */
-function highestPriority(fronts: readonly Front[], report: LabelReport, place?: 'beside HTTPS'): Front | undefined {
-  const isServing = ({ serves }: Front): number => Number(serves !== 'redirect')
-  const [first, ...others] = fronts.toSorted(
+function highestPriority(
+  routers: readonly RouterBinding[],
+  report: LabelReport,
+  place?: 'beside HTTPS',
+): RouterBinding | undefined {
+  const isServing = ({ serves }: RouterBinding): number => Number(serves !== 'redirect')
+  const [first, ...others] = routers.toSorted(
     (a, b) => b.priority.value - a.priority.value || isServing(a) - isServing(b),
   )
   if (first === undefined) return undefined
@@ -104,7 +112,7 @@ function highestPriority(fronts: readonly Front[], report: LabelReport, place?: 
     const text =
       `${first.host}${first.path} has other settings in ${shown(first.label.name)}; leave one of the routers out, ` +
       'or give one a higher priority'
-    if (priorityLabel !== undefined) report.newer(priorityLabel)
+    if (priorityLabel !== undefined) report.needsNewerNodes(priorityLabel)
     else if (place === undefined && lacksGuardOf(first.target.middlewares, other.target.middlewares))
       throw badLabelText(label, text)
     else if (isServing(first) + isServing(other) > 0) report.unsupported(label, text)
