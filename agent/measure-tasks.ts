@@ -1,7 +1,10 @@
 import type { TaskUsage } from '../src/api/generated/dispatcher.ts'
 import type { SessionParts } from './session.ts'
 
-/** Measures the tasks that the manager's last answer asked for. Containers that cannot be measured are left out. */
+/**
+ * Samples the resource usage of the tasks that the manager's last heartbeat response asked for. Tasks whose containers
+ * cannot be measured are left out.
+ */
 export async function measureTasks(
   { executor, worker, clock }: Pick<SessionParts, 'executor' | 'worker' | 'clock'>,
   taskIds: readonly string[],

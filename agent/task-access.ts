@@ -8,8 +8,8 @@ import { TaskGroup } from '../src/base/async/task-group.ts'
 import { ManagerConnectionPool } from './manager-connection-pool.ts'
 
 /**
- * Serves one relay connection that a manager's daemon has requested. `open` starts it: it takes the outgoing stream and
- * returns the incoming one. Resolves when the connection has ended.
+ * Serves one relay connection, through which a manager's daemon accesses this node's tasks. `open` starts the
+ * connection: it takes the outgoing stream and returns the incoming one. Resolves when the connection has ended.
  */
 export type TaskAccessHandler = (
   open: (parts: AsyncIterable<RelayPart>) => AsyncIterable<RelayPart>,

@@ -11,7 +11,7 @@ import type { ObjectStore, StoreCommit, StoreTx, StoreView } from './store/objec
 
 /** Nodes that are asked to renew their certificates in one batch. */
 const RENEWALS_AT_ONCE = 30
-/** Delay before the next batch, also if some nodes of the last one have not renewed yet. */
+/** The longest wait for a batch of nodes to renew before the next batch is asked. */
 const NEXT_BATCH_MS = 3_000
 const BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
 
@@ -26,8 +26,8 @@ export interface RootRotationDeps {
 }
 
 /**
- * Has every node renew its certificate until all come from the present signing root, and then ends the rotation. Lives
- * for one leadership; all state is in the store.
+ * Rotates the root CA: has nodes renew until the new root has signed all their certificates, then drops the old root.
+ * Runs for one leadership; the next leader resumes from the store.
  */
 export class RootRotation implements AsyncDisposable {
   readonly #deps: RootRotationDeps

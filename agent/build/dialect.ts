@@ -1,13 +1,13 @@
 import { CLASSIC_LANGUAGE, type LanguageRules } from '../dockerfile/language-rules.ts'
 
 /**
- * Where Docker's classic builder (`POST /build`) reads a Dockerfile differently from BuildKit. BuildKit's rules are the
- * model, so each field names a deviation, and nothing else in the builder asks which API a build came by.
+ * How Docker's classic builder (`POST /build`) interprets a Dockerfile differently from BuildKit. Each field turns on
+ * one deviation from BuildKit's behaviour. Nothing else in the builder checks which API started a build.
  */
 export interface Dialect extends LanguageRules {
   /**
-   * Copies from the context and new directories belong to root. `--chown` needs names that exist, defaults to the group
-   * named like the user, and does not apply to an archive.
+   * Files copied from the context, and new directories, belong to root. `--chown` fails for unknown user or group
+   * names, defaults to the group named like the user, and does not apply to an archive that ADD unpacks.
    */
   readonly copiesAsRoot: boolean
   /**

@@ -14,7 +14,9 @@ export interface GarbageSettings extends Partial<CacheLimits> {
 }
 
 const HOUR_MS = 3_600_000
-/** Contexts and cache mounts are easy to make again. */
+/**
+ * Record types that are evicted first, because they are easy to recreate: copies of build contexts, and cache mounts.
+ */
 const TEMPORARY_TYPES: readonly string[] = ['source.local', 'exec.cachemount']
 const TEMPORARY_KEEP_MS = 48 * HOUR_MS
 const TEMPORARY_BYTES_MAX = 512 * 1024 ** 2

@@ -63,7 +63,9 @@ export async function checkOut(address: GitAddress, folder: string, options: Git
   return commit
 }
 
-/** Records the checked-out ref in `.git`, for `git describe`, and removes every trace of the password. */
+/**
+ * Records the checked-out ref in `.git`, for `git describe`, and removes every trace of a password in the remote's URL.
+ */
 async function tidyGitDir(
   git: Git,
   folder: string,

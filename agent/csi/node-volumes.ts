@@ -128,7 +128,11 @@ export class NodeVolumes implements AsyncDisposable {
     return [...granted]
   }
 
-  /** @returns undefined after a failure, which the leader shows to users */
+  /**
+   * Mounts the volumes.
+   * @returns their host paths by volume id; undefined if a mount failed, after reporting the error to the leader, which
+   * shows it to users
+   */
   async #mountAll(
     assignments: readonly VolumeAssignment[],
     signal: AbortSignal,
@@ -136,7 +140,8 @@ export class NodeVolumes implements AsyncDisposable {
     const paths = new Map<string, string>()
     for (const assignment of assignments) {
       const { id } = assignment
-      // The task's end does not cancel the call: the plugin might finish it after the unmount that follows.
+      // Stopping the task does not cancel the mount call: the plugin might still complete a cancelled mount after the
+      // unmount that follows.
       const mounted = this.#locks.run(id, async () => {
         signal.throwIfAborted()
         return this.#deps.mounter.mount(assignment, this.#background.signal)
@@ -221,6 +226,7 @@ export class NodeVolumes implements AsyncDisposable {
   }
 
   /**
+   * Unmounts a volume that is due for release, or checks that the task with a revoked claim has stopped.
    * @returns the report for the leader; undefined while a container blocks the release, or if there is nothing to
    * report
    */

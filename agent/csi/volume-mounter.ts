@@ -50,8 +50,8 @@ export class VolumeMounter implements Mounter {
   readonly #deps: VolumeMounterDeps
   readonly #records = new Map<string, VolumeAssignment>()
   /**
-   * Calls that the plugin has refused, by volume id. Forgotten when the plugin recreates its socket (`socketMs` is its
-   * ctime).
+   * Requests that failed with an error that CSI forbids retrying, by volume id. Forgotten when the plugin recreates its
+   * socket (`socketMs` is the socket's ctime).
    */
   readonly #refusals = new Map<string, { readonly socketMs: number; readonly refusals: CsiRefusals }>()
 
@@ -105,7 +105,8 @@ export class VolumeMounter implements Mounter {
     const { call, hostPath, stagingTargetPath, targetPath } = await this.#open(record, signal)
     const volumeId = record.info?.volumeId ?? ''
     const paths = [targetPath, stagingTargetPath].filter(path => path !== '').map(hostPath)
-    // NOT_FOUND: the volume was deleted while this node was away. The check of the mounts decides then.
+    // NOT_FOUND means that the volume was deleted while this node was away. It is ignored, because the check below
+    // still fails if anything remains mounted.
     const ignoreNotFound = (error: unknown): void => {
       if (!(error instanceof ShoalError) || error.kind !== 'not-found') throw error
     }

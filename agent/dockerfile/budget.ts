@@ -4,11 +4,17 @@ const MIB = 1024 * 1024
 
 /** Limit on a word or here-document with its variables expanded. Linux allows a variable 128 KiB. */
 export const WORD_BYTES_MAX = 1024 * 1024
-/** Limit on the history of a stage and its bases. It repeats all variables and configuration, so it bounds them too. */
+/**
+ * Limit on the size of a stage's image history, including its base stages. The history contains all variables and
+ * configuration, so this bounds them too.
+ */
 export const STAGE_BYTES_MAX = 4 * 1024 * 1024
 /** Limit on all text that a Dockerfile expands to. */
 const EXPANDED_BYTES_MAX = 64 * 1024 * 1024
-/** Limit on the steps of interpreting a Dockerfile, during which the daemon does nothing else. */
+/**
+ * Limit on the work of interpreting one Dockerfile, in the cost units of STEPS. That work blocks the daemon's event
+ * loop.
+ */
 const STEPS_MAX = 100_000_000
 
 /** The approximate cost of each kind of work, in abstract steps (not build steps). */

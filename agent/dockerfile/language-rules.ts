@@ -9,7 +9,10 @@ export interface LanguageRules {
    * instructions, and are overridden by ENV.
    */
   readonly proxiesAreArguments: boolean
-  /** The history of RUN has the arguments that it sees, sorted, instead of all declared ones in their order. */
+  /**
+   * A RUN's history entry lists, sorted, only the build arguments that have a value and that no ENV overrides. BuildKit
+   * lists all declared ones, in declaration order.
+   */
   readonly sortsRunArguments: boolean
   /**
    * The configuration behaves like a committed container's: HEALTHCHECK inherits omitted options, WORKDIR is

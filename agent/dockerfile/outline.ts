@@ -98,7 +98,7 @@ class OutlineCollector {
   }
 
   result(): Pick<Outline, 'args' | 'secrets' | 'ssh'> {
-    // The loop also visits the arguments that defaults use, as it adds them to the set.
+    // The set grows during the loop, so that global ARGs to which another's default value refers are listed too.
     for (const name of this.#usedGlobals) {
       const argument = this.#globals.declared.get(name)
       if (argument === undefined) continue

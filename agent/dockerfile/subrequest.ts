@@ -20,8 +20,8 @@ const VERSION = '1.0.0'
 
 /**
  * Answers a subrequest: the metadata of the result, with its JSON in `result.json`.
- * @param filename of the Dockerfile, for messages
- * @throws `bad-dockerfile` and others, except for frontend.lint, whose answer has them
+ * @param filename the Dockerfile's name, for messages
+ * @throws `bad-dockerfile` and others; frontend.lint returns such errors in `buildError` instead
  */
 export function answerSubrequest(
   id: Subrequest,

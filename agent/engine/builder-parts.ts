@@ -10,8 +10,8 @@ import type { StepExecutor } from './step/step-executor.ts'
 import type { StepLimits } from './step/step-limits.ts'
 
 /**
- * A builder on top of this engine. The engine keeps the images that builds use, and calls restore() after restoring its
- * own state.
+ * An image builder on top of this engine. The engine does not remove images that running builds use, and calls
+ * restore() after restoring its own state.
  */
 export interface EngineBuilder extends Builder {
   /** Name of a running build that uses this image, if any. */

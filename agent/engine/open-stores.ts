@@ -168,15 +168,17 @@ async function openMappedFolders({
 }
 
 /**
- * Denies the host's other users access to container files, also after an upgrade from a version that allowed it: there
- * are passwords and set-user-id programs (D-751). For a remapped container, the runtime enters the root file system as
- * the mapped root; everything else is passed to it by descriptor.
+ * Denies the host's other users access to container files, which include passwords and setuid programs (D-751). Also
+ * restricts folders that an older version left open. With userns-remap, the remapped root's group may still traverse
+ * the data root, because the runtime enters the root file system as that user; everything else is passed to it by
+ * descriptor.
  */
 async function restrictRootAccess({ dataRoot, execRoot, idMapping }: LocalEngineOptions): Promise<void> {
   // closeFolder() makes a folder private to our user. The group, if given, may still traverse it.
   await closeFolder(dataRoot, idMapping === undefined ? undefined : rootOf(idMapping).gid)
   await closeFolder(execRoot)
   for (const folder of CONTAINER_VISIBLE_FOLDERS) await closeFolder(join(dataRoot, folder))
-  // In the mapped view, a dedicated group would have no valid id.
+  // Let everyone traverse `snapshots`, not just the remapped root's group: that group has no valid id in the ID-mapped
+  // mount of this folder.
   if (idMapping !== undefined) await chmod(join(dataRoot, 'snapshots'), 0o711)
 }

@@ -208,7 +208,8 @@ function createLifecycle(
       execs.forget(container)
       deps.dockerFiles.remove(container.id)
       tasks.run('note the use of an image', () => images.marks.touch(container.record.imageId))
-      // A forced removal may already have deleted the container's images.
+      // If an image was force-removed while this container used it, its layers were kept. Drop them now, unless
+      // something else uses them.
       const deletedImages = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)
       if (deletedImages.length > 0)
         tasks.run('drop layers', async () => {

@@ -10,7 +10,9 @@ import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 
-/** Most programs listen within a second. Later the interval is a tenth of the time waited. */
+/**
+ * The probe interval is a tenth of the time waited so far, within these bounds. Most programs listen within a second.
+ */
 const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
 /** Probe interval while the HTTP ingress holds requests until the service has a ready task. */

@@ -1,6 +1,7 @@
 /**
- * Waits for a stateful replica to initialise. A server that is killed while it creates its data treats the partial
- * files as complete at its next start, and one that is killed during recovery never finishes it.
+ * Waits for a stateful replica (a `shoal up` task with persistent data) to initialise. A server that is killed while it
+ * creates its data treats the partial files as complete at its next start, and one that is killed during recovery never
+ * finishes it.
  */
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
@@ -48,8 +49,8 @@ function isDatabaseWithPort(task: Task, container: ContainerInspectResponse): bo
 }
 
 /**
- * Waits until the container is ready or has exited. A failing health check ends the wait only during an update, which
- * can roll back, or on a throwaway copy, and only once the server is idle.
+ * Waits until the container is ready or has exited. A failing health check ends the wait only once the server is idle,
+ * and only during an update, which can roll back, or if the service runs on a throwaway copy of its data.
  */
 export async function awaitInitialization(initialization: Initialization, signal: AbortSignal): Promise<Verdict> {
   const { task, clock } = initialization
@@ -67,7 +68,8 @@ export async function awaitInitialization(initialization: Initialization, signal
     const listens = (await initialization.listeners(container.State?.Pid ?? 0)).some(
       each => !/^(127\.|\[::1\])/.test(each),
     )
-    // A database may be set up to serve only a Unix socket.
+    // Without a health check, also stop waiting for a port on idleness or timeout: a database may serve only a Unix
+    // socket.
     const isWaitOver = listens || nowMs - lastBusyAtMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs
     const seemsReady = hasCheck ? verdict === 'healthy' : isWaitOver
     if (seemsReady && (listens || !(await isInSetup(initialization, container)))) return 'healthy'
@@ -84,7 +86,10 @@ export async function awaitInitialization(initialization: Initialization, signal
   }
 }
 
-/** Usual health checks, such as `pg_isready` without `-h`, already pass during the setup. */
+/**
+ * Whether a database image's entrypoint script is still running. Usual health checks, such as `pg_isready` without
+ * `-h`, already pass at that stage.
+ */
 async function isInSetup(
   { task, readActivity }: Initialization,
   container: ContainerInspectResponse,

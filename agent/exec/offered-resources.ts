@@ -65,7 +65,8 @@ function findGpus(files: readonly CdiFile[]): readonly GenericResource[] {
 }
 
 /**
- * Only the folder with the highest priority counts: a file in another may describe cards that the host no longer has.
+ * Maps each GPU's CDI name to its device node paths. Only the highest-priority folder with GPU files counts: another
+ * may describe cards that the host no longer has.
  */
 function deviceNodesByName(all: readonly CdiFile[]): Map<string, string> {
   const files = all.filter(({ spec }) => spec?.kind === GPU_CDI_KIND)

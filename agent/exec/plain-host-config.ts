@@ -3,7 +3,10 @@ import type { ServiceHostConfig } from '../../src/api/engine/service-host-json.t
 import { hostSettingsToJson } from '../../src/api/swarm/host/host-settings.ts'
 import type { HostSettings } from '../../src/api/generated/specs.ts'
 
-/** The Docker CLI turns this option into two lists of paths, which are all that the engine supports. */
+/**
+ * The engine does not know this security option: the Docker CLI turns it into empty MaskedPaths and ReadonlyPaths, and
+ * so does this file.
+ */
 const SYSTEM_PATHS = 'systempaths=unconfined'
 /** Settings that are not part of HostConfig, or that are merged with other settings of the service. */
 const HANDLED_ELSEWHERE: ReadonlySet<keyof ServiceHostConfig> = new Set([

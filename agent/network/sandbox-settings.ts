@@ -92,7 +92,10 @@ export class SandboxSettings {
     return { ...this.ofSandbox(target), endpoints: {}, ports: {} }
   }
 
-  /** Other containers cannot reach an address on the ingress network, so it counts only if there is no other. */
+  /**
+   * The endpoints to list in /etc/hosts. Other containers cannot reach an address on the ingress network, so it is
+   * listed only if the container has no other.
+   */
   #withoutIngress(endpoints: readonly EndpointRecord[]): readonly EndpointRecord[] {
     const others = endpoints.filter(({ networkId }) => this.#deps.overlays.get(networkId)?.table.ingress !== true)
     return others.length > 0 ? others : endpoints

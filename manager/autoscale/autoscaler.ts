@@ -22,7 +22,10 @@ const CONCURRENCY_MAX = 32
 const MEASURED_PER_NODE_MAX = 500
 /** Time for tasks to start and for nodes to report their usage. Missing data is reported only after it. */
 const WARM_UP_MS = 60_000
-/** A change time further in the future than this came from a leader with a wrong clock, and is ignored. */
+/**
+ * A service's last scaling time is ignored if it is further in the future than this: a leader with a wrong clock wrote
+ * it.
+ */
 const CLOCK_ERROR_MS = 60_000
 
 /** State of one service during this leadership. */

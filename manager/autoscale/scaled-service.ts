@@ -28,7 +28,8 @@ export function startScaling(service: Service, before: Service | undefined, nowM
   const { spec } = service
   if (settings === undefined || typeof settings === 'string') {
     const plain = autoscale === undefined ? service : rest
-    // A client may leave out the number as soon as the label exists, also if the label disables autoscaling.
+    // Fill in the replica count: a client may omit it whenever the `swarm.autoscaler` label is present, even if that
+    // disables autoscaling.
     const hasNoAutoscalerLabel = spec?.annotations?.labels['swarm.autoscaler'] === undefined
     return hasNoAutoscalerLabel ? plain : { ...plain, spec: scaled(spec, replicasOf(spec)) }
   }

@@ -157,7 +157,10 @@ function unsupportedLabelFaults(view: StoreView, spec: ServiceSpec, known: Servi
   return typeof read === 'object' ? read.unsupported.map(({ text }) => text) : []
 }
 
-/** An older node would drop all routes of the service or ignore the label, and so would an older leader. */
+/**
+ * Refuses these labels while a manager or ingress node is too old for them. Such a node, or such a manager as leader,
+ * would ignore the label or drop all routes of the service.
+ */
 function versionFaults(view: StoreView, labels: readonly string[]): readonly string[] {
   if (labels.length === 0) return []
   const cluster = view.cluster()

@@ -40,7 +40,10 @@ export function checkSpec(
   return checked
 }
 
-/** Refuses new labels that an older node would ignore: a manager once it leads, a worker on its own host. */
+/**
+ * Refuses newly added labels while a node is too old to act on them. Update labels need support on all managers, since
+ * any may become the leader; the others need it on all nodes.
+ */
 function checkLabelVersions(view: StoreView, spec: ServiceSpec, before: ServiceSpec | undefined): void {
   const [labels, known] = [spec.annotations?.labels ?? {}, { ...before?.annotations?.labels, ...portLabelsOf(before) }]
   const needs: readonly (readonly [names: readonly string[], ability: Ability, of: 'managers' | 'nodes'])[] = [

@@ -165,7 +165,10 @@ function twoServers({ name, mount }: Database): string {
   return `two ${name} servers on ${mount.source}, which corrupts the data`
 }
 
-/** Two services clash if both are known to be servers, or if they are one service under two names. */
+/**
+ * The problem, if two services would corrupt a database on the storage that they share: both are known database
+ * servers, or they appear to be the same service under two names, as after a rename.
+ */
 function pairProblem(
   a: Writer,
   b: Writer,
@@ -184,7 +187,8 @@ function pairProblem(
   const areLongRunning = [a, b].every(({ service }) => !service.spec?.replicatedJob && !service.spec?.globalJob)
   const areServers = [a, b].every(each => each.database?.isServer)
   const isRenamedServer = isRenamed && isSamePath && (isSameImage || haveSameCommand(ofA, ofB))
-  // A configuration file can put a database's files anywhere.
+  // Any mount of a database image may hold data if the spec does not show which one does: a configuration file can put
+  // the files anywhere.
   const mayBeData = areLongRunning && isDatabaseImage(ofA?.image ?? '') && databaseOfSpec(ofA) === undefined
   const clash =
     database === undefined
@@ -202,7 +206,7 @@ function pairProblem(
 /** Whether two mounts are certainly the same storage. Clashes that depend on placement are caught by the node. */
 function haveSameStorage(a: Writer, b: Writer): boolean {
   if (a.mount.source !== b.mount.source || PER_SERVICE.test(a.mount.source)) return false
-  // The first task of a job has its node's id as its slot.
+  // A name template may expand differently for a replicated job, whose first task has its node's id as `.Task.Slot`.
   if (a.mount.source.includes('{{') && [a, b].some(({ service }) => service.spec?.replicatedJob)) return false
   const [ofA, ofB] = [a, b].map(({ service }) => pinnedHosts(service.spec?.task?.placement?.constraints)[0])
   return [a, b].every(each => isStickyWriter(each) || isRemote(each.mount)) || (ofA !== undefined && ofA === ofB)

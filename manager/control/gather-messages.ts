@@ -1,7 +1,9 @@
 import type { WatchMessage } from '../../src/api/generated/control.ts'
 import type { Clock } from '../../src/base/clock.ts'
 
-/** An event has up to four specs of 1.5 MiB, and a message at most 64 MiB. */
+/**
+ * Limit on the events in a batch. An event has up to four specs of 1.5 MiB each, and a message may not exceed 64 MiB.
+ */
 const EVENTS_MAX = 8
 
 /**

@@ -18,7 +18,8 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { ingressOf, takenSubnets } from './network-commands.ts'
 
 /**
- * Containers tell the nodes apart by 16 bits of their position in the network (agent/network/overlay/reply-paths.ts).
+ * Size limit of the ingress network. To route replies, containers identify a node by its address's position in the
+ * network, in 16 bits (agent/network/overlay/reply-paths.ts).
  */
 const ADDRESSES_MAX = 2 ** 16
 const PREFIX_MAX = 29
@@ -54,13 +55,17 @@ export function growIngress(tx: StoreTx, spec: ClusterSpec): ClusterSpec {
   return { ...spec, annotations: { name: spec.annotations?.name ?? '', labels } }
 }
 
-/** Running tasks get a route to the subnet, which would hide whatever else has those addresses. */
+/**
+ * Refuses a subnet that may be in use. Running tasks get a route to it, which would hide whatever else has those
+ * addresses.
+ */
 function checkUnused(view: StoreView, cidr: string): void {
   const subnet = parseIpSubnet(cidr)
   const overlaps = (other: string): boolean => subnetsOverlap(parseIpSubnet(other), subnet)
   const taken = takenSubnets(view).map(formatIpSubnet).find(overlaps)
   if (taken !== undefined) throw invalidSpec(`${cidr} overlaps ${taken}, the subnet of a network`)
-  // Hosts take their bridges from the other private ranges, and the managers do not know those bridges.
+  // Other private ranges are refused: hosts allocate their bridge networks there, which the managers cannot check for
+  // overlaps.
   if (!['10.0.0.0/8', '100.64.0.0/10', ...(view.cluster()?.addressPool ?? [])].some(overlaps))
     throw invalidSpec(`${cidr} is not in 10.0.0.0/8, 100.64.0.0/10 or the cluster's address pool`)
   const addressesOf = ({ status, description }: Node): readonly string[] => [

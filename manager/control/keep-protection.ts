@@ -8,7 +8,10 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 
 interface ChangeOptions {
   readonly isRollback?: boolean
-  /** The stack to which the change adds a single service. */
+  /**
+   * Set when the change adds a single service to this stack. The stack's recently removed services then count as part
+   * of the state before the change.
+   */
   readonly stack?: string | undefined
 }
 

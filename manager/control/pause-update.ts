@@ -39,7 +39,8 @@ export function pausedStatus(
     progressAtMs: nowMs,
     // Otherwise the same failures would pause the update again at once.
     ...(pausedByUser !== true && { failuresAcceptedAtMs: nowMs }),
-    // Keep only the acceptance: the error-rate results are stale, as no responses are counted during a pause.
+    // Remember that the user accepted the HTTP errors, but reset the error-rate results. They are stale, as no
+    // responses are counted during a pause.
     ...(areErrorsAccepted && {
       responses: { failing: [], doubted: 0, isOldFailing: false, isAccepted: areErrorsAccepted },
     }),

@@ -24,7 +24,9 @@ export interface RootPlanDeps {
   readonly post: SecurePost
 }
 
-/** The cluster's new root CA, valid for one version of the cluster. */
+/**
+ * The CA settings that a cluster update is to store. They apply only while the cluster object still has this `version`.
+ */
 export interface RootPlan {
   readonly version: number
   readonly rootCa: RootCa | undefined
@@ -85,7 +87,8 @@ async function withRoot(
 ): Promise<RootCa> {
   const { rotation, ...present } = rootCa
   const keyPem = bytes(wanted.keyPem)
-  // The rotation is cancelled: nodes with a certificate of the next root renew it once more.
+  // Asking for the present root cancels any rotation. Nodes that already have a certificate from the abandoned root
+  // renew it again.
   if (samePem(wanted.certPem, text(present.certPem))) return { ...present, keyPem }
   if (rotation !== undefined && samePem(wanted.certPem, text(rotation.certPem)))
     return { ...present, rotation: { ...rotation, keyPem } }

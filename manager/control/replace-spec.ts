@@ -30,7 +30,8 @@ export function replaceSpec(
   }
   const { updateStatus: _cancelled, ...rest } = service
   const history = historyAfter(view, service, spec, nowMs)
-  // Docker's rollback must not return to a version that nobody has approved.
+  // A version that still awaits approval at a planned pause does not become `previousSpec`, or `docker service
+  // rollback` would return to it.
   const historyToStore = awaitsApproval(service) ? { lastGood: history.lastGood } : history
   return { ...rest, ...historyToStore, spec, specVersion: nextSpecVersion(service, view.version) }
 }
@@ -101,8 +102,9 @@ function asksToRetry({ updateStatus, spec }: Service, { registryAuthFrom }: Upda
 }
 
 /**
- * Whether scaling must leave `previousSpec` alone. Shoal's own kinds of pause tell the user to roll back, and that
- * rollback must undo the update, not just the scaling.
+ * Whether scaling must leave `previousSpec` alone: the update was paused by a user, a label or HTTP errors, or has
+ * resumed after its planned pause. These pauses offer the user a rollback, which must undo the update, not just the
+ * scaling.
  */
 function keepsPreviousSpec({ updateStatus }: Service): boolean {
   const { state, pausedByUser, isPastPause, responses } = updateStatus ?? {}

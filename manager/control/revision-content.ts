@@ -78,7 +78,10 @@ function keyOf({ service, kind, name }: BlobUse): string {
   return `${service} ${kind} ${name}`
 }
 
-/** The version that the service had in the revision; undefined for a secret or config that is not the stack's. */
+/**
+ * The id of the secret or config version that the service used in the revision; undefined if the secret or config is
+ * not the stack's.
+ */
 export function blobIdIn(revision: StackRevision, use: BlobUse): string | undefined {
   const blobs = use.kind === 'secret' ? revision.secrets : revision.configs
   return revision.blobVersions[keyOf(use)] ?? blobs.find(({ annotations }) => annotations?.name === use.name)?.id

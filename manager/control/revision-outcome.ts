@@ -90,7 +90,10 @@ function unprovenMarkOf(view: StoreView, service: Service, nowMs: number): boole
   return service.spec?.replicated === undefined || replicasOf(service.spec) > 0
 }
 
-/** Whether the service is a migration that has not succeeded yet. Outlasting the monitor period is not enough. */
+/**
+ * Whether the service is a migration (another service waits for it to complete) that has not succeeded yet. Outlasting
+ * the monitor period is not enough.
+ */
 function isUnfinishedMigration(view: StoreView, service: Service): boolean {
   return rolloutOf(service).state !== 'succeeded' && isMigration(view, service)
 }
@@ -109,8 +112,8 @@ export function withUpdatedUnproven(view: StoreView, revision: StackRevision): S
 }
 
 /**
- * The stack's newest revision with the outcome that it gets if it is replaced now, which also cancels its automatic
- * rollback. Call this before the change, which resets the services' rollouts.
+ * The stack's newest revision as it is to be stored if a change replaces it now: ended, and with any pending automatic
+ * rollback cancelled. Call this before the change, because that resets the services' rollouts.
  */
 export function replacedRevision(
   view: StoreView,
@@ -144,7 +147,7 @@ export function endingRevision<T>(tx: StoreTx, service: Service, nowMs: number, 
   const [stack, next] = [tx.get('stack', name), tx.get('service', service.id)]
   if (stack === undefined || replaced === undefined || replaced === last || next === undefined) return result
   const isStopped = next.spec?.replicated?.replicas === 0 && service.spec?.replicated?.replicas !== 0
-  // A change of any kind erases the failure of an update that was rolled back.
+  // Any change erases the service's record of a rolled-back update, so the revision must store that failure now.
   const hidesFailure = service.rollout?.isRolledBack === true && next.rollout?.isRolledBack !== true
   if (isStopped || hidesFailure || !haveSameTasks(clientSpecOf(tx, service), clientSpecOf(tx, next)))
     tx.update('stack', { ...stack, revisions: stack.revisions.with(-1, replaced) })

@@ -27,8 +27,8 @@ export interface BlobUpdate<S extends BlobSpec> {
 }
 
 /**
- * Updates a secret or config. Labels change in place. New data makes a new version under the same name; services keep
- * the old one until they are updated (D-831).
+ * Updates a secret or config. Labels change in place, and so does data that nothing uses. Otherwise new data makes a
+ * new version under the same name; services keep the old one until they are updated (D-831).
  * @returns id of the newest version
  * @throws ShoalError `invalid-spec`, `earlier-version` (failed-precondition), `out-of-sequence`
  */

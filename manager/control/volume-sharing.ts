@@ -78,7 +78,7 @@ export function refuseBadSharing(
   if (reason !== undefined) throw invalidSpec(reason)
 }
 
-/** Whether both mounts write the same files, and neither explicitly allows several writers. */
+/** Whether two sticky mounts of one volume may write the same files, and neither explicitly allows several writers. */
 export function mayCollide(a: VolumeUse, b: VolumeUse): boolean {
   const isAtRisk = (use: VolumeUse): boolean =>
     use.isSticky &&

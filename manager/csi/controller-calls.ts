@@ -61,7 +61,7 @@ async function createVolume({ call, secrets }: ControllerPlugin, volume: Cluster
     volumeCapabilities: [capabilityOf(access)],
     parameters: driver?.options ?? {},
     secrets,
-    // CSI forbids both messages when they are empty.
+    // CSI forbids an empty `capacityRange` or `accessibilityRequirements`.
     ...(requiredBytes + limitBytes > 0 && { capacityRange: { requiredBytes, limitBytes } }),
     ...(hasTopology && { accessibilityRequirements: { requisite, preferred } }),
   })

@@ -17,7 +17,8 @@ export interface StepResult {
 
 /** The calls that are due. All are idempotent, so a new leader repeats those whose result was not stored. */
 export function dueSteps(volume: ClusterVolume): readonly ControllerStep[] {
-  // DeleteVolume needs the plugin's id, so a creation with an unknown outcome is completed first.
+  // DeleteVolume needs the volume id that CreateVolume returns, so a creation with an unknown outcome is completed
+  // first.
   if (volume.info === undefined)
     return [{ kind: volume.isRemoved && volume.failure?.isUncertain === false ? 'forget' : 'create' }]
   if (volume.isRemoved && volume.publications.length === 0) return [{ kind: 'delete' }]
@@ -34,7 +35,8 @@ export function dueSteps(volume: ClusterVolume): readonly ControllerStep[] {
 export function stepsAtRisk({ state, idleSinceMs }: Publication): readonly ('publish' | 'unpublish')[] {
   if (state === 'pending-publish') return ['unpublish']
   if (state !== 'pending-controller-unpublish') return []
-  // Only a completed attachment becomes idle. Otherwise its publish call may still be in flight.
+  // `idleSinceMs` is set only after the publish call has completed. Without it, that call may still be in flight and
+  // could undo an unpublish.
   return idleSinceMs > 0 ? ['publish'] : ['publish', 'unpublish']
 }
 
@@ -43,7 +45,7 @@ export function keyOfStep(step: ControllerStep): string {
   return 'publication' in step ? `${step.kind} ${step.publication.number}` : step.kind
 }
 
-/** Stores the result of a step, unless the volume's state changed during the call. */
+/** Stores the result of a step, unless the volume is gone or the step's publication changed state during the call. */
 export function storeResult(tx: StoreTx, volumeId: string, step: ControllerStep, result: StepResult): void {
   const volume = tx.get('clustervolume', volumeId)
   if (volume === undefined) return

@@ -100,7 +100,10 @@ export class CsiController implements AsyncDisposable {
     }
   }
 
-  /** Each step has a backoff of its own, so that a node that fails does not delay the others. */
+  /**
+   * Runs a volume's due steps until none is left. Each step has its own backoff, so that failing calls for one node do
+   * not delay those for others.
+   */
   async #work(id: string, wakeup: Wakeup, signal: AbortSignal): Promise<void> {
     const { store, clock, random, logger } = this.#deps
     const retries = new Map<string, { readonly backoff: Backoff; readonly atMs: number }>()

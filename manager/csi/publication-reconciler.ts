@@ -86,7 +86,7 @@ function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task
   let { lastPublication } = volume
   for (const nodeId of new Set(desiredUsers.map(task => task.nodeId))) {
     const plugin = nodePluginOf(view.get('node', nodeId), volume)
-    // A host that has joined again has a new node id, but the same one at the plugin.
+    // Compare CSI node ids: a host that rejoins the cluster gets a new node id, but keeps its CSI one.
     const isDetaching = (one: Publication): boolean =>
       one.csiNodeId === plugin?.nodeId && one.state === 'pending-controller-unpublish'
     const isBlocked = publications.some(
@@ -154,7 +154,8 @@ function changedTasks(
     ...task,
     status: make('TaskStatus', { ...task.status, ...status }),
   })
-  // A started task keeps its address and ports until it has stopped. No orchestrator would stop a one-off task.
+  // A started task is evicted rather than rejected, so that it keeps its address and ports until it has stopped. A
+  // one-off task is always rejected, because no orchestrator would stop it.
   const reject = (task: Task, err: string): Task | [] => {
     if (task.eviction?.isUrgent === true) return []
     if (isStarted(task) && task.serviceId !== '') return { ...task, eviction: { reason: err, isUrgent: true } }
@@ -172,7 +173,7 @@ function changedTasks(
     if (volume.spec?.availability === 'drain') return reject(task, `${prefix}is drained`)
     if (stateOf(task) === 'running') return []
     const shown = task.status?.err ?? ''
-    // The problem of another volume is shown until it is solved.
+    // Do not overwrite an error that is not about this volume, such as that of the task's other volume.
     if (shown !== '' && !shown.startsWith(prefix)) return []
     const problem = problemOf(view, volume, task.nodeId)
     const err = problem === '' ? '' : prefix + problem

@@ -10,7 +10,10 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 /** Time for a node that has reconnected to report the tasks that it no longer runs. */
 const REPORT_MS = 10_000
 
-/** Asks every node that could have a volume to give it up. A node does so only once no container uses it. */
+/**
+ * After a cluster restore, asks every node that could have a cluster volume to unmount it. A node does so only once no
+ * container uses it.
+ */
 export function recallClusterVolumes(tx: StoreTx, nowMs: number): void {
   for (const volume of tx.list('clustervolume').filter(({ info }) => info !== undefined)) {
     let { lastPublication } = volume

@@ -99,7 +99,7 @@ export class HttpSecrets {
   of(view: StoreView, nodeId: string): readonly Secret[] {
     const cluster = view.cluster()
     if (!hasHttpIngress(cluster) || !isIngressNode(cluster, view.get('node', nodeId))) return []
-    // All nodes ask for the same view, one after another.
+    // Cache the result per store view, because the streams of all ingress nodes ask with the same view in turn.
     if (this.#last?.view !== view) this.#last = { view, secrets: this.#find(view) }
     return this.#last.secrets
   }

@@ -6,7 +6,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasAddress, type SharedTable } from './build-network-table.ts'
 
-/** Longest wait for the confirmations of all nodes, unless most of them are slow. */
+/** Longest wait for all nodes to confirm a change. It is extended while most nodes are slow (see `lagMs`). */
 const CONFIRM_LIMIT_MS = 5_000
 /** Longest wait for nodes of earlier versions, which confirm their tables with heartbeats only. */
 const HEARTBEAT_ONLY_LIMIT_MS = 2_000
@@ -121,13 +121,13 @@ export class BalancerWaits {
     for (const wait of this.#waits) this.#updateWait(wait)
   }
 
-  /** Ends all waits for a node that is down or was removed. */
+  /** Stops waiting for confirmations from a node that is down or was removed. */
   forget(nodeId: string): void {
     this.#applied.delete(nodeId)
     for (const wait of this.#waits) this.#drop(wait, id => id === nodeId)
   }
 
-  /** Ends all waits for a removed network: no table of it will be confirmed any more. */
+  /** Stops waiting for confirmations of a removed network's table, since none will arrive. */
   forgetNetwork(networkId: string): void {
     for (const wait of this.#waits) {
       wait.open.delete(networkId)
@@ -146,7 +146,8 @@ export class BalancerWaits {
       const table = known === undefined ? this.#tableOf(networkId) : undefined
       if (known !== undefined || (table !== undefined && !hasChange(table, wait))) continue
       const revision = table?.revision ?? 0
-      // From the store, because the table lists no nodes without an address of their own (D-955).
+      // Read the nodes from the store, because the table omits those that have no address of their own on the network
+      // (D-955).
       const nodes = table === undefined ? [] : view.nodesOnNetwork(networkId).filter(isUp)
       const waitedFor = nodes
         .map(({ id }) => id)

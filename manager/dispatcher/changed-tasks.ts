@@ -66,7 +66,10 @@ export function applyChanges(set: Map<string, Assignment>, changes: readonly Ass
   }
 }
 
-/** Replaces a sent task by the store's equivalent one, or the leader would hold each task twice. */
+/**
+ * Saves memory by replacing a task in `sent` with the store's equivalent object. Otherwise the leader would hold two
+ * copies of each task.
+ */
 export function shareTask(sent: Map<string, Assignment>, task: Task): void {
   const key = `task/${task.id}`
   const known = sent.get(key)?.task

@@ -45,7 +45,8 @@ export class CloneGuard {
     if (session?.isConnected !== true || nowMs - session.heardAtMs > SILENT_PERIODS * periodMs) return 'same'
     const sinceMs = this.#challengedAtMs.get(session) ?? nowMs
     this.#challengedAtMs.set(session, sinceMs)
-    // A call that arrives sooner may have been sent before the challenge.
+    // The old session proves a clone only if it is heard a full heartbeat period after the takeover attempt. An earlier
+    // call may already have been in flight.
     if (session.heardAtMs < sinceMs + periodMs) return 'undecided'
     this.#challengedAtMs.delete(session)
     return 'clone'

@@ -57,7 +57,7 @@ function hash(text: string): number {
   return (value >>> 0) % HOSTS
 }
 
-/** The range from 1.0.0.0 to 127.0.0.0. */
+/** The number of tunnel addresses: 1.0.0.0 to 126.255.255.255. */
 const HOSTS = 126 * 2 ** 24
 function addressOf(number: number): string {
   const value = 2 ** 24 + (number % HOSTS)

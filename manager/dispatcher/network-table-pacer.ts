@@ -2,7 +2,9 @@ import type { Clock, Timer } from '../../src/base/clock.ts'
 import type { NetworkTableCache } from './network-table-cache.ts'
 import type { NodeSession } from './node-session.ts'
 
-/** Endpoints sent per millisecond in the tables of all nodes together: about a quarter of a processor. */
+/**
+ * Rate limit on the endpoints sent, summed over the tables of all nodes. It costs the leader about a quarter of a CPU.
+ */
 const ENDPOINTS_PER_MS = 50
 /** Cost of an incremental table, in endpoints. */
 const INCREMENTAL_ENDPOINTS = 10
@@ -12,7 +14,7 @@ const SCAN_SHARE = 0.25
 const SPACING_MAX_MS = 1_500
 /** Longest additional delay for slow nodes. */
 const LAG_MAX_MS = 12_000
-/** After a pause of this length, nodes no longer count as slow. */
+/** Nodes no longer count as slow once no table has been sent for this long. */
 const LAG_MEMORY_MS = 60_000
 /** From this many receivers on, tables are also spaced by the time that the nodes take to apply them. */
 const MANY_NODES = 8
@@ -29,7 +31,10 @@ export interface NetworkTablePacerDeps {
   readonly onSent: () => void
 }
 
-/** Tables that went to many nodes, until half of those have applied them. */
+/**
+ * A measurement of how long nodes take to apply one batch of tables. It ends when half of the receivers have confirmed
+ * them.
+ */
 interface Round {
   readonly sentAtMs: number
   readonly revisions: ReadonlyMap<string, number>
@@ -48,7 +53,7 @@ export class NetworkTablePacer implements Disposable {
   /** Networks whose tables may have changed since they were sent. */
   readonly #pending = new Set<string>()
   #dueAtMs = 0
-  /** Kept while later tables go out, so that a late confirmation is measured too. */
+  /** The measurement in progress. Later batches do not replace it, so that late confirmations are measured too. */
   #round: Round | undefined
   #sentAtMs = 0
   /** Durations of the last two rounds. */

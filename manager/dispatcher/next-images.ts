@@ -4,7 +4,9 @@ import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** A task as its node gets it: an outdated one names the images that its successor needs. */
+/**
+ * Adds `nextImages` to an outdated task before it is sent, so that its node can pre-pull the images of its replacement.
+ */
 export function withNextImages(view: StoreView, task: Task): Task {
   const service = view.get('service', task.serviceId)
   if (service === undefined || service.specVersion === task.specVersion) return task
@@ -16,7 +18,7 @@ export function withNextImages(view: StoreView, task: Task): Task {
   return { ...task, nextImages: { references, logins, specVersion: service.specVersion } }
 }
 
-/** The tasks whose next images a change of their service may have changed. */
+/** The tasks whose `nextImages` may be different after this update of their service. */
 export function tasksWithOtherImages(view: StoreView, service: Service, old: Service | undefined): readonly Task[] {
   if (old === undefined || old.specVersion === service.specVersion) return []
   const images = [...imagesOfTask(service.spec?.task), ...imagesOfTask(old.spec?.task)]

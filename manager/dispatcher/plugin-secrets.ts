@@ -135,7 +135,10 @@ export class PluginSecrets implements AsyncDisposable {
   }
 }
 
-/** From `ready` on the container exists, with the secrets in its files. */
+/**
+ * Whether the task still needs its secrets' values. From state `ready` on it does not: the container exists, with the
+ * secrets in its files.
+ */
 function needsSecrets(task: Task): boolean {
   return isTaskDesired(task) && compareTaskStates(stateOf(task), 'ready') < 0
 }

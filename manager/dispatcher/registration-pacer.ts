@@ -3,7 +3,10 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { StoreRounds, type StoreRoundsDeps } from './store-rounds.ts'
 
 const NODES_PER_ROUND_MAX = 200
-/** Well below an agent's timeout, or the queue would admit only nodes that are about to give up. */
+/**
+ * A registration that has queued for longer is refused. This is well below an agent's timeout, or the queue would admit
+ * only nodes that are about to give up.
+ */
 const WAIT_MAX_MS = 6_000
 
 /**

@@ -88,6 +88,6 @@ export interface TroubleSource {
   isEnding(id: string): boolean
   /** The lost-quorum trouble while this manager has no leader, dated from the loss. Elections do not count. */
   lostQuorum(): Trouble | undefined
-  /** Since when this manager has run with a leader, apart from elections. */
+  /** Since when this manager has continuously had a leader. Elections do not count as interruptions. */
   quorumSinceMs(): number
 }

@@ -17,7 +17,10 @@ export interface RpcPolicy {
   readonly withoutLeader?: 'stale'
   /** Reads cluster state: the leader confirms its leadership before it answers (D-600), or before a stream begins. */
   readonly isRead?: true
-  /** Each request is admitted like a new call, so that the stream does not outlive its caller's rights. */
+  /**
+   * The caller is authorised again for each request in the stream, so that the stream does not outlive the caller's
+   * rights.
+   */
   readonly isRepeatedCall?: true
 }
 

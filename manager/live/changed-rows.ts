@@ -27,7 +27,7 @@ export function* allRows(
   managers: ManagerStatuses,
 ): Iterable<RowChanges> {
   const tasks = view.list('task')
-  // Failed tasks are kept for longer than the history of changes.
+  // Task failure events come from the stored tasks, which are kept for longer than `history`.
   const events = [...tasks.flatMap(failureEvents), ...eventsOf(history).filter(({ kind }) => kind !== 'task')]
   yield { reset: true, events: newestEvents(events) }
   for (const part of chunks(view.list('node'))) yield { nodes: nodeRows(part, managers) }
@@ -111,7 +111,7 @@ function nodeRows(nodes: readonly Node[], managers: ManagerStatuses): NodeRow[] 
   return nodes.map(node => nodeRow(node, managers.get(node.id)))
 }
 
-/** Omits the tasks that only attach a container to a network. */
+/** Omits tasks without a service, such as those that only attach a container to a network. */
 function taskRows(view: StoreView, tasks: readonly Task[]): TaskRow[] {
   return tasks
     .filter(task => task.serviceId !== '')

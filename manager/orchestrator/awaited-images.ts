@@ -6,9 +6,15 @@ import { imageWaitMessage } from '../../src/api/swarm/update-messages.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import type { ServicePlan } from './service-plan.ts'
 
-/** One slow node must not hold an update for long. Its task then waits for the rest of the download. */
+/**
+ * Longest wait of an update for nodes to pre-pull its images, so that one slow node cannot block it. After that, the
+ * new task on that node waits for the rest of the download.
+ */
 export const IMAGE_WAIT_MS = 5 * 60_000
-/** Shorter waits are not shown: each message is a new version of the service, which fails a client's own update. */
+/**
+ * Shorter waits get no status message, because writing one changes the service's version, which can fail a client's
+ * concurrent update.
+ */
 const QUIET_MS = 3_000
 const NAMED_NODES_MAX = 3
 
@@ -52,13 +58,13 @@ function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
 }
 
 /**
- * Whether the task's node has its successor's image, which the successor cannot pull before it is placed there. Also
- * `present` if no prefetch is to be waited for.
+ * Whether the task's node has pre-pulled the images of the task's replacement, which cannot pull them itself before it
+ * is placed there. Also `present` if there is no pre-pull to wait for.
  */
 export function nextImageOf(plan: ServicePlan, task: Task): 'present' | 'fetching' | 'missing' {
   const { specVersion, updateStatus: status } = plan.service
   const [node, fetched] = [plan.node(task.nodeId), task.status?.fetched]
-  // Resuming the update is the user's way to try regardless.
+  // A user who resumes a failed update overrides the wait for the images.
   if (node === undefined || status?.failuresAcceptedAtMs !== undefined) return 'present'
   if (fetched?.specVersion === specVersion) return fetched.hasImages ? 'present' : 'missing'
   return isFetching(plan, task, node) ? 'fetching' : 'present'

@@ -6,7 +6,10 @@ import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import { act, failedTask, monitorMsOf } from './update-status.ts'
 
-/** How long an update waits for a task on a paused node. It cannot replace one that never starts. */
+/**
+ * How long an update waits for a task to start on a paused node. The wait is limited because the update cannot replace
+ * a task there that never starts.
+ */
 const PAUSED_START_MS = 60_000
 
 /** A slot with its tasks, split by whether they have the current template. */
@@ -64,9 +67,10 @@ export interface Inherited {
 }
 
 /**
- * Changing a service's labels or update config restarts its update. Tasks of the interrupted update that do not run yet
- * still count, or each restart would update another slot (D-883). A rollback does not wait for the update that it
- * undoes, only for the replacements of its own tasks.
+ * Finds the tasks that the current update must monitor although it did not create them. Changing a service's labels or
+ * update config restarts its update. Tasks of the interrupted update that do not run yet still count, or each restart
+ * would update another slot (D-883). A rollback does not wait for the update that it undoes, only for the replacements
+ * of its own tasks.
  */
 export function inheritedBy(
   plan: ServicePlan,
@@ -92,7 +96,10 @@ export function inheritedBy(
   return { waiting: [...waiting, ...starting.filter(({ id }) => !updateTaskIds.has(id))], failed }
 }
 
-/** Replacements that a global service's update skips, although their slots are down until they have started. */
+/**
+ * A global service's updated tasks that are still starting on paused nodes. The update skips those nodes, but waits for
+ * these tasks because their slots are down until they run.
+ */
 function startingOnPausedNodes(plan: ServicePlan): readonly Task[] {
   if (plan.service.spec?.global === undefined) return []
   const endMs = (task: Task): number => (task.meta?.createdAtMs ?? 0) + PAUSED_START_MS

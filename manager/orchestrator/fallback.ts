@@ -103,7 +103,7 @@ export function newVersionLooksHealthy(plan: ServicePlan): boolean {
 
 export function hasLastGoodSpec(plan: ServicePlan, task: Task): boolean {
   const { spec, specVersion = 0 } = lastGoodOf(plan.service) ?? {}
-  // Without the endpoint, which has the networks of the new spec.
+  // Leave the service's endpoint out of the comparison, because it has the networks of the new spec.
   const good = { ...plan.service, spec, specVersion, endpoint: undefined }
   return spec !== undefined && !isTaskDirty(good, task, plan.node(task.nodeId))
 }
@@ -126,8 +126,8 @@ export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number
 }
 
 /**
- * Whether another spec has taken the task's slot since, as in a rollback. Its early exit may have been the reason,
- * which failedTask() cannot tell once the task's predecessor has left the history.
+ * Whether a task with another spec has since taken this task's slot, as in a rollback. This task's early exit may have
+ * caused that, which failedTask() cannot tell once the task's predecessor has left the task history.
  */
 function isSuperseded(plan: ServicePlan, { slot, nodeId, meta }: Task): boolean {
   const isLaterInSlot = (other: Task): boolean =>

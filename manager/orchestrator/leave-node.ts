@@ -15,7 +15,10 @@ import { shouldRestart } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { youngest, type Slot } from './slots.ts'
 
-/** Whether the task has to leave a node that still works. On a drained one, it stays while its volumes are copied. */
+/**
+ * Whether the task has to leave a live node because of a drain or a non-urgent eviction. On a drained node, it stays
+ * while its volumes are copied.
+ */
 function isDisplaced(plan: ServicePlan, task: Task): boolean {
   const node = plan.node(task.nodeId)
   if (task.eviction === undefined && node?.spec?.availability !== 'drain') return false
@@ -37,18 +40,22 @@ export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
   )
 }
 
-/** Whether a task that has to leave its node may first finish initialising its data, or wait for a migration. */
+/**
+ * Whether a task that has to leave its node may stay for now: it is initialising its data, is a migration, or is needed
+ * by a running migration. A migration is a service that another waits for to complete.
+ */
 export function mayFinish(plan: ServicePlan, task: Task): boolean {
   if (!isDisplaced(plan, task) || !isStarted(task)) return false
   if (plan.isMigration) return plan.waitsUntil(leavingSinceMs(plan, task) + DRAIN_FINISH_LIMIT_MS)
-  // The task's drain deadlines start only after this wait, so this limit counts from when the work began.
+  // `leavingSinceMs` is set only after this wait, so the limit counts from the creation of the initialising or
+  // migration task.
   const work = task.leavingSinceMs === undefined ? [task].filter(isInitializing).concat(plan.migrations) : []
   return work.some(({ meta }) => plan.waitsUntil((meta?.createdAtMs ?? 0) + DRAIN_FINISH_LIMIT_MS))
 }
 
 /**
- * Takes the next step for a task that is leaving: gives it a successor, and stops it when the gate allows, or at its
- * deadline. All state is in the tasks, so a new leader continues.
+ * Takes the next step for a task that is leaving its node: gives it a successor, and stops it when StopGate allows, or
+ * at its deadline. All state is in the tasks, so a new leader continues.
  */
 export function leaveNode(plan: ServicePlan, task: Task, slot: Slot, successor: Task | undefined): void {
   const sinceMs = leavingSinceMs(plan, task)

@@ -11,7 +11,10 @@ const PROOF_MS = 5_000
 const PLACE_LIMIT_MS = 30_000
 const HEALTH_LIMIT_MS = 300_000
 
-/** Whether a task of the slot is being moved to another node, which excludes all other steps. */
+/**
+ * Whether a task of the slot is being moved to another node. Updates skip the slot until the move has ended or is
+ * cancelled.
+ */
 export function isMoving(slot: Slot): boolean {
   return slot.live.some(({ move }) => move !== undefined)
 }
@@ -26,7 +29,7 @@ export function isMoving(slot: Slot): boolean {
 export function moveTask(plan: ServicePlan, slot: Slot): boolean {
   const old = slot.live.find(({ move }) => move !== undefined)
   if (old?.move === undefined || isTerminal(stateOf(old)) || isNodeDead(plan.node(old.nodeId))) return false
-  // The slot's history may have the task of an earlier attempt.
+  // Search only live tasks, because the slot's history may hold the successor from an earlier attempt to move.
   const successor = slot.live.find(
     ({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id,
   )

@@ -32,9 +32,12 @@ import { failingTasks } from './update-gates.ts'
 import { missedTimeout } from './update-progress.ts'
 import { explainUpdate } from './update-status.ts'
 
-/** Failed tasks after which a rollout has failed: with the default restart delay, some ten seconds. */
+/**
+ * A rollout fails once this many of its tasks have failed. With the default restart delay, that takes about ten
+ * seconds.
+ */
 const FAILURES_MAX = 3
-/** How long a task may lack a node, since others may be stopping. */
+/** How long a task may lack a node before the rollout fails. Stopping tasks may make room meanwhile. */
 const UNPLACED_TIMEOUT_MS = 10_000
 /** A running rollout polls, because the start of a service's first tasks does not trigger the reconciler. */
 const RECHECK_MS = 5_000
@@ -66,7 +69,8 @@ function judge(plan: ServicePlan, rollout: Outcome): Verdict | undefined {
   if (hasFailedUpdate(service)) return { state: 'failed', ...explainUpdate(plan, service.updateStatus?.message ?? '') }
   if (service.updateStatus?.pausedByUser === true) return undefined
   const mustComplete = (isJobMode(serviceMode(service)) || plan.isMigration) && service.schedule === undefined
-  // A completed update has monitored its tasks itself, within its failure ratio.
+  // A completed rolling update needs no further check: it has already monitored its tasks and applied its failure
+  // ratio.
   if (!mustComplete && !isRolling(service) && (service.updateStatus?.completedAtMs ?? 0) >= rollout.startedAtMs)
     return { state: 'succeeded' }
   const unfinished = wantedSlots(plan).filter(tasks => !hasPassed(plan, tasks, mustComplete))
@@ -135,7 +139,10 @@ function findFailure(
   return isEarly ? undefined : taskFailure(unplaced, `has ${unplaced.status?.err}`)
 }
 
-/** Whether a task of the service is about to stop or has just stopped, or a node has yet to report to a new leader. */
+/**
+ * Whether an unplaced task may soon get a node: a task of the service is about to stop or has just stopped, or a node
+ * is reconnecting or has just become ready.
+ */
 function mayGetRoom(plan: ServicePlan): boolean {
   const isRecent = (atMs = 0): boolean => plan.nowMs - atMs < UNPLACED_TIMEOUT_MS
   const makesRoom = (task: Task): boolean =>

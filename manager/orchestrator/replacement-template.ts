@@ -15,7 +15,11 @@ export function templateFor(plan: ServicePlan, task: Task): Service {
   return kept?.spec !== undefined && canStillRun(plan, kept.spec) ? kept : plan.service
 }
 
-/** While no task of the last good spec serves, a failed update falls back on any version that does. */
+/**
+ * The older version that an outdated task's replacement keeps, if any: the last good spec if the task has it. After a
+ * failed update, a task of another version keeps its own spec if it is the service's fallback, because no task of the
+ * last good spec is healthy.
+ */
 function keptVersionOf(plan: ServicePlan, task: Task): Service | undefined {
   const { service } = plan
   if (hasLastGoodSpec(plan, task)) return withLastGoodSpec(service)
@@ -24,9 +28,9 @@ function keptVersionOf(plan: ServicePlan, task: Task): Service | undefined {
 }
 
 /**
- * The template for a slot that scaling or a new node adds. Once an update has failed, or is trying its version in
- * another slot, it is the last good one, provided that this version still runs: a service that has left it entirely
- * may have converted its data.
+ * The template for a slot that scaling or a new node adds. While an update has failed or is unproven, that is the last
+ * good spec, provided that some slot still has it: once all slots have been updated, the new version may have converted
+ * the data. Otherwise it is the current spec.
  */
 export function templateForNewSlot(plan: ServicePlan): Service {
   if (!hasFailedUpdate(plan.service) && !isOnTrial(plan)) return plan.service

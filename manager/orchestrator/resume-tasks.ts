@@ -24,7 +24,9 @@ export function resumeTasks(tx: StoreTx, node: Node): void {
   }
 }
 
-/** Whether the desired state became `shutdown` only after the node went down. */
+/**
+ * Whether the task was last reported as serving, and its desired state became `shutdown` only after the node went down.
+ */
 function isGivenUp(task: Task, node: Node): boolean {
   return task.desiredState === 'shutdown' && isTaskServing(task) && (task.meta?.updatedAtMs ?? 0) >= node.downSinceMs
 }

@@ -9,8 +9,9 @@ export interface SlotData {
   /** Each slot has its own volume name, so scaling keeps the lowest slot numbers, as a StatefulSet does. */
   readonly isPerSlot: boolean
   /**
-   * By slot number: its primary volume, or else its oldest. Age also decides between primary ones: a volume that is
-   * added later becomes primary in whichever slot is updated first, and must not outrank the older data.
+   * Each slot's primary volume (one not made for an additional replica), or else its oldest, by slot number. Of several
+   * primary volumes the oldest wins: a volume added to the spec later becomes primary in whichever slot is updated
+   * first, and must not outrank the older data.
    */
   readonly volumes: ReadonlyMap<number, Volume>
 }
@@ -28,7 +29,10 @@ export function slotData(view: StoreView, service: Service): SlotData | undefine
   return { isPerSlot: mounts.some(isPerSlot), volumes: new Map(used) }
 }
 
-/** The numbers of `count` new slots: that of the primary volume if it has no task, then the lowest free ones. */
+/**
+ * The numbers of `count` new slots, lowest free ones first. If replicas use the same volume name, the slot that has the
+ * primary volume comes before those, unless it is taken.
+ */
 export function* freeSlots(taken: ReadonlySet<number>, count: number, data: SlotData | undefined): Iterable<number> {
   const ranked = [...(data?.isPerSlot === false ? data.volumes : [])].sort(
     ([a, aVolume], [b, bVolume]) =>

@@ -39,7 +39,7 @@ function withWaitsFor({ waitsFor: _, status, ...task }: Task, waitsFor: string |
   return {
     ...task,
     ...(waitsFor !== undefined && { waitsFor }),
-    // In earlier states the message may be about a missing address.
+    // Only a pending task's error is replaced: in earlier states it may report a missing IP address.
     ...(status !== undefined && { status: status.state === 'pending' ? { ...status, err } : status }),
   }
 }

@@ -32,7 +32,11 @@ export class StopGate {
     this.#plan = plan
   }
 
-  /** Stops a task once its successor serves, or is ready to start and cannot run beside it. @returns whether it did */
+  /**
+   * Stops a task if the service can spare it, and its successor either serves, or is ready to start but cannot run
+   * beside it.
+   * @returns whether the task has been told to stop, now or earlier
+   */
   stopFor(task: Task, successor: Task): boolean {
     const plan = this.#plan
     if (!occupiesSlot(plan.task(task.id) ?? task)) return true
@@ -46,13 +50,17 @@ export class StopGate {
     if (leavesGap && isTaskHealthy(task)) this.#count().interrupted++
     this.stopNow(task)
     const next = plan.task(successor.id) ?? successor
-    // The time limits for the stop and for held requests begin now.
+    // Reset `notBeforeMs`: it starts the time limits for the old task to stop, and for holding requests until the
+    // successor serves.
     if (next.restart?.waitForPredecessor === true && next.restart.notBeforeMs < plan.nowMs)
       plan.update({ ...next, restart: { ...next.restart, notBeforeMs: plan.nowMs } })
     return true
   }
 
-  /** Removes the slots that scaling does not keep, except one that the service cannot do without yet. */
+  /**
+   * Removes the surplus slots of a scale-down. One stays for now if it has a healthy task, or a healthy fallback task
+   * of an update, and no kept slot does. None stays at zero replicas or for a scheduled service.
+   */
   removeSurplus(surplus: readonly Slot[], kept: readonly Slot[]): void {
     const plan = this.#plan
     const lastWith = (isNeeded: (task: Task) => boolean): Slot | undefined =>
@@ -83,7 +91,8 @@ export class StopGate {
     const plan = this.#plan
     if (!followsStop(successor)) return false
     const { parallelism, maxFailureRatio } = configOf(plan.service)
-    // A scheduled run replaces the last one, which serves nobody.
+    // An update need not wait if it tolerates all failures, or if the old task is a scheduled run, which serves no
+    // traffic.
     if (isUpdate && (maxFailureRatio >= 1 || hasRuns(plan.service))) return true
     if (!this.#isPrepared(successor, task)) return false
     if (!isTaskHealthy(task) || parallelism === 0 || (isUpdate && isScheduledRun(plan.service))) return true
@@ -101,15 +110,15 @@ export class StopGate {
     if (notBeforeMs > plan.nowMs || plan.order?.awaitedBy(successor) !== undefined) return false
     if (occupiesNode(successor))
       return isAtLeast(stateOf(successor), 'ready') || this.#count().nodesWithVersion.has(versionOnNode(successor))
-    // A full subnet has an address for the successor only once the task has ended.
+    // If the subnet is full, the successor can get an IP address only once the old task has ended.
     const needsAddress = lacksAddress(successor) && isSameData(successor.spec?.networks, task.spec?.networks)
     const inheritsPlace = needsAddress || (excludesPredecessor && stateOf(successor) === 'pending')
     return inheritsPlace && (plan.isDirty(successor) || nextImageOf(plan, task) === 'present')
   }
 
   /**
-   * Whether an unproven version may replace this task. It gets one batch of slots, and never the old version's last
-   * task, unless a single replica must stop first.
+   * Whether an unproven version may replace this task. That version gets `parallelism` slots plus the tolerated
+   * failures, and never replaces the old version's last task, unless a single replica must stop first.
    */
   #mayRiskFallback(task: Task, leavesGap: boolean): boolean {
     const { service, fallback } = this.#plan

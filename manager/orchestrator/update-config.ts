@@ -13,7 +13,10 @@ export function configOf(service: Service): EffectiveUpdateConfig {
   return service.unattendedSpecVersion === service.specVersion ? { ...config, failureAction: 'rollback' } : config
 }
 
-/** Whether the change is a scheduled run, which needs no rolling update and may end. */
+/**
+ * Whether the service's current spec version is a run of its cron schedule. The tasks of such a run are expected to
+ * exit, and replace the previous ones at once, without a rolling update.
+ */
 export function isScheduledRun({ schedule, specVersion }: Service): boolean {
   return schedule !== undefined && schedule.runVersion !== 0 && schedule.runVersion === specVersion
 }

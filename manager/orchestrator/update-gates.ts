@@ -32,7 +32,10 @@ export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfi
   return isTooMany(failing.length + doubted) ? 'update waits for good responses of its new tasks' : undefined
 }
 
-/** How long to wait for the first responses. Without a health check, all tasks would be replaced before any arrive. */
+/**
+ * How long an update waits for the first HTTP responses of its new tasks. Only a service without a health check waits,
+ * because all its tasks would otherwise be replaced before any response arrives.
+ */
 export function firstLookMs(plan: ServicePlan): number {
   const [kind = 'NONE'] = plan.service.spec?.task?.container?.healthcheck?.test ?? []
   return kind === 'NONE' && plan.isJudgedByResponses ? FIRST_RESPONSES_MS : 0
@@ -42,7 +45,10 @@ function isErrorRateChecked(plan: ServicePlan): boolean {
   return plan.service.updateStatus?.responses !== undefined && plan.isJudgedByResponses
 }
 
-/** The number of slots that the update may still take before it pauses. */
+/**
+ * The number of slots that the update may still replace before the pause that the service's label requests; Infinity if
+ * no pause is ahead.
+ */
 export function slotsBeforePause({ service }: ServicePlan, updateSlots: readonly UpdateSlot[]): number {
   if (!isMovingForward(service) || service.updateStatus?.isPastPause === true) return Infinity
   const { pauseAfter } = updateLabelsOf(service.spec?.annotations)
@@ -51,7 +57,10 @@ export function slotsBeforePause({ service }: ServicePlan, updateSlots: readonly
     : Math.max(0, pauseAfter - updateSlots.filter(({ clean }) => clean.length > 0).length)
 }
 
-/** Pauses the update once its new tasks have passed the monitor period, so that an early crash fails it instead. */
+/**
+ * Pauses the update as the service's label requests, but only once the new tasks have passed the monitor period, so
+ * that an early crash fails the update instead.
+ */
 export function pauseAsAsked(
   plan: ServicePlan,
   { own, slots, left }: { readonly own: readonly Task[]; readonly slots: number; readonly left: number },

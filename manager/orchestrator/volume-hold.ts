@@ -23,7 +23,7 @@ export function volumeHold(view: StoreView, task: Task): 'stop' | 'stay' | undef
   return volumes.every(({ stuck }) => stuck === undefined) ? 'stay' : undefined
 }
 
-/** The started tasks that must stop for a move. */
+/** The running or initialising tasks on the node that must stop so that their volumes can move. */
 export function tasksOfMove(view: StoreView, nodeId: string, { id }: VolumeTransfer): readonly Task[] {
   return view
     .tasksOfNode(nodeId)
@@ -32,8 +32,9 @@ export function tasksOfMove(view: StoreView, nodeId: string, { id }: VolumeTrans
 }
 
 /**
- * Tasks stop before those that they depend on, and otherwise the slowest first, so that a site is not down while its
- * worker finishes a job. None stops while the data is initialised or migrated, unless a restore replaces it.
+ * Whether it is the task's turn to stop for a volume move. Tasks stop before their dependencies, and otherwise by
+ * longest stop grace period first, so that a site is not down while its background worker finishes. None stops while
+ * the data is being initialised or migrated, unless a restore replaces it.
  */
 function mayStopFor(view: StoreView, task: Task, move: VolumeTransfer): boolean {
   if (move.phase !== 'stopping' || !isTaskDesired(task) || isNodeDead(view.get('node', task.nodeId))) return true

@@ -19,8 +19,8 @@ import type { SnapshotReceiver } from './snapshot-receiver.ts'
 import type { StateMachine } from './state-machine.ts'
 
 /**
- * Messages that a leader sends during its own write (thesis 10.2.1): it counts itself for the quorum only once the
- * write is durable. All others wait for the disk.
+ * Messages that a leader sends in parallel with its own disk write (Raft thesis, 10.2.1). That is safe because it
+ * counts itself for the quorum only once the write is durable. All other messages wait for the disk.
  */
 const LEADER_MESSAGES: ReadonlySet<MessageType> = new Set<MessageType>([
   'MsgApp',
@@ -31,7 +31,7 @@ const LEADER_MESSAGES: ReadonlySet<MessageType> = new Set<MessageType>([
 
 /** Callbacks of the loop, called synchronously and in this order for each Ready. */
 export interface ReadyListener {
-  /** A Ready may be taken next; it will include inputs given to the core now. */
+  /** Called before each check for a Ready. Inputs given to the Raft core now are included in that Ready. */
   beforeReady(): void
   /** A Ready was taken, and nothing of it is done yet. */
   taken(ready: Ready, appliedIndex: number): void
@@ -72,8 +72,8 @@ export interface ReadyLoopOptions {
 }
 
 /**
- * Performs the work that the core produces: takes a Ready, writes it, sends its messages (a leader's appends
- * meanwhile), applies its entries, and advances the core. One Ready at a time.
+ * Performs the work that the Raft core produces, one Ready at a time: writes it to the log, sends its messages, applies
+ * its committed entries, and advances the core. LEADER_MESSAGES are sent without waiting for the write.
  */
 export class ReadyLoop {
   readonly #options: ReadyLoopOptions
@@ -193,7 +193,8 @@ export class ReadyLoop {
       tables.add(entry.index, changedTable(tables.current, change, confState))
       peers.setMembers(tables.current.members)
     } catch (error) {
-      // Refused by the configuration at this index, and so on all members alike.
+      // An invalid membership change is safe to skip: all members have the same configuration at this index, so all
+      // refuse it.
       if (!(error instanceof ConfChangeError)) throw error
       logger.warn('a membership change was refused', { reason: messageOf(error) })
     } finally {
@@ -216,8 +217,8 @@ export class ReadyLoop {
 
   #beginCompaction(): BegunCompaction | undefined {
     const { machine, log, compaction, clock } = this.#options
-    // The first check after a start drops every entry that is not needed: an idle cluster would never reach the
-    // interval.
+    // The first check after startup drops every log entry that is not needed, because an idle cluster would never reach
+    // the compaction interval.
     const isStart = this.#isStartupCompactionPending && this.#appliedIndex >= log.hardState.commit
     const ageMs = clock.monotonicMs() - this.#compactedAtMs
     const { objectCount } = machine

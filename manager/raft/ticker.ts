@@ -10,9 +10,12 @@ const IDLE_HEARTBEATS = 3
 const FACTOR_MAX = 4
 /** The timeout is kept at this multiple of the longest recent delay. */
 const MARGIN = 4
-/** How long a delay counts. */
+/** How long a late timer or late leader message keeps the election timeout stretched. */
 const DELAY_WINDOW_MS = 30_000
-/** A full garbage collection stalls a manager for up to a second per this many objects. */
+/**
+ * The election timeout's minimum multiplier grows by one per this many stored objects, which add up to a second to a
+ * full garbage collection.
+ */
 const OBJECTS_PER_FACTOR = 100_000
 const LARGE_STATE_FACTOR_MAX = 10
 
@@ -27,7 +30,7 @@ export interface TickerOptions {
 
 /**
  * Ticks the Raft core. While idle, it wakes the process less often and delivers several ticks at once (D-745). While
- * managers run late, it stretches the election timeout (D-744).
+ * its own timers or the leader's messages are late, it stretches the election timeout (D-744).
  */
 export class Ticker implements Disposable {
   readonly #options: TickerOptions

@@ -52,7 +52,8 @@ export function applySchedule(view: StoreView, service: Service, nowMs: number):
 }
 
 /**
- * Starts a run when a user forces an update (`docker service update --force`) of a service that waits for its schedule.
+ * Starts a scheduled service's run at once when a user forces an update (`docker service update --force`). Does nothing
+ * for a long-running service.
  * @param service the service with the user's update
  */
 export function runIfForced(service: Service, before: Service, nowMs: number): Service {
@@ -89,7 +90,9 @@ function runDue(
   return withStatus(run, noteRun(next, run, nowMs))
 }
 
-/** Several missed runs count as one. */
+/**
+ * Sets the time of the next run, which is always in the future, so several missed runs lead to at most one late run.
+ */
 function planNext(status: ScheduleStatus, settings: ScheduleSettings, nowMs: number): ScheduleStatus {
   const isSame = status.schedule === settings.text && status.nextRunMs <= nowMs
   const regular = isSame ? settings.nextAfter(status.nextRunMs) : undefined

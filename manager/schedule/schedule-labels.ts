@@ -10,7 +10,10 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { BACKUP_SCHEDULE_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import { parseSchedule, type Schedule } from './cron-schedule.ts'
 
-/** How late a missed run may still start by default: after a short outage, but not last night's backup at noon. */
+/**
+ * How late a missed run may still start by default: long enough to cover a short outage, but not to start a nightly
+ * backup at noon.
+ */
 const CATCH_UP_MS = 3_600_000
 
 /** Schedule settings from a service's labels. */
@@ -28,7 +31,8 @@ export interface ScheduleSettings {
  * Reads the labels of swarm-cronjob (crazy-max/swarm-cronjob), and our own. `registry-auth` and `query-registry` are
  * checked but have no effect: nodes always get the service's credentials, and query the registry for images that are
  * not pinned.
- * @returns undefined when the service has no schedule, or disables the managers' one
+ * @returns undefined if `swarm.cronjob.enable` is not true, or `shoal.cronjob.enable=false` turns off Shoal's built-in
+ * cron scheduling for the service
  * @throws ShoalError `invalid-spec` for an invalid label
  */
 function readScheduleLabels(labels: Labels): ScheduleSettings | undefined {

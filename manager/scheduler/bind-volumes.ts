@@ -12,9 +12,10 @@ export interface Binding {
 }
 
 /**
- * Binds a task's slot to its sticky volumes on the task's node, and makes the records that are missing.
- * @param isRunning the task has written there already, so the slot leaves its earlier volumes
- * @returns undefined if the slot's data is on another node, or a user has to choose it
+ * Binds a task's slot to its sticky volumes on the task's node, and creates the missing volume records.
+ * @param isRunning the task has already written on this node, so the slot is bound here even if its earlier volumes are
+ * elsewhere
+ * @returns undefined if the slot's data is on another node, or a user has to choose which data to use
  */
 export function bindVolumes(
   view: StoreView,
@@ -36,7 +37,8 @@ export function bindVolumes(
     const all = view.volumesNamed(name)
     const volumeOnNode = all.find(({ nodeId }) => nodeId === node.id)
     const isJoining = volumeOnNode?.users.some(each => isSameUser(each, user)) !== true
-    // Drop a removed service's claims on all nodes at once. Otherwise, if recreated, it would find only leftovers.
+    // When a slot joins a volume, drop removed services from the users of that volume name on all nodes, not just this
+    // one. Otherwise a recreated service would be bound only to the leftover volumes on other nodes.
     const stays = (each: VolumeUser): boolean =>
       !isSameUser(each, user) && (!isJoining || view.findByName('service', each.service) !== undefined)
     for (const other of all)

@@ -74,7 +74,10 @@ function chooseRecorded(facts: DataFacts): DataChoice {
   return eachGetsReplica(facts, current) ? best(current) : askWhichNode(facts, current)
 }
 
-/** For a name without a record: data from before the service, from another cluster, or newer than a restored state. */
+/**
+ * Chooses among the volumes that nodes report when the store has no record of the name. Such data predates the service,
+ * comes from another cluster, or is newer than the backup that the cluster was restored from.
+ */
 function chooseFound(facts: DataFacts): DataChoice {
   const { name } = facts
   const unheard = facts.unheard()
@@ -97,7 +100,10 @@ function chooseFound(facts: DataFacts): DataChoice {
   )
 }
 
-/** Whether nothing has to be chosen: there is one candidate, or none is left unused. */
+/**
+ * Whether no user has to choose: there is only one candidate, or the volume is not shared and there are enough replicas
+ * to use every candidate.
+ */
 function eachGetsReplica({ replicas, isShared }: DataFacts, candidates: readonly Home[]): boolean {
   return candidates.length === 1 || (candidates.length <= replicas && !isShared())
 }

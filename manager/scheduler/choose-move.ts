@@ -12,7 +12,10 @@ export interface Move {
   readonly reason: string
 }
 
-/** A node with its branch at each level of the placement preferences. */
+/**
+ * A node's position in the tree of placement preferences. Each preference is a level, which splits the nodes into
+ * branches.
+ */
 interface Place {
   readonly load: NodeLoad
   /** Path of the branch at each level; the first is the root. */
@@ -22,11 +25,11 @@ interface Place {
 }
 
 /**
- * Finds the move of one of a service's tasks that improves the balance most: among branches of its placement
- * preferences first, then of its tasks among nodes, then of all tasks among nodes. Each move reduces a sum of squares,
- * so moves come to an end (D-873).
+ * Finds the move of one of a service's tasks that improves the balance most. The criteria, in order: the service's
+ * placement preferences, its tasks per node, and all tasks per node. Each move reduces a sum of squared task counts or
+ * better meets a preference, so rebalancing terminates (D-873).
  * @param isOpen whether running tasks may move to a node now
- * @param counts whether a service's tasks count among all tasks of a node
+ * @param counts whether a service's tasks count towards a node's total
  */
 export function chooseMove(
   tasks: readonly Task[],
@@ -36,8 +39,8 @@ export function chooseMove(
 ): Move | undefined {
   const [first] = tasks
   if (first === undefined) return undefined
-  // Preferences for jobs or crash-looping services are marked volatile, which gives no reason to move: a task that
-  // followed them would move back and forth.
+  // A placement preference that names a job or a crash-looping service is marked volatile, so that it never causes a
+  // move: a task that followed such a service would move back and forth.
   const levels = treeLevels(first, surroundings).map(level =>
     level.serviceIds?.every(counts) === false ? { ...level, isVolatile: true } : level,
   )
@@ -124,7 +127,10 @@ class BalanceScorer {
     return [...branches, 2 * nodes, 2 * (to.total - from.total + 1)]
   }
 
-  /** Tasks in the node's branch at a level; for a preferred branch, 0 if the node is in it and else 1. */
+  /**
+   * The number of the service's tasks in the node's branch at a level. If the level has a preferred branch: 0 if the
+   * node is in it, else 1.
+   */
   #branchWeight({ paths }: Place, at: number): number {
     const path = paths[at + 1] ?? ''
     const preferred = this.#levels[at]?.preferred

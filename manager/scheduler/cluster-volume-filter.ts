@@ -7,7 +7,7 @@ export const CLUSTER_VOLUME_FILTER = 'cluster-volumes'
 /** Limits the reasons shown, because a volume name template can give each node a different one. */
 const REASONS_MAX = 3
 
-/** Nodes that can have a volume for each cluster mount of the task. */
+/** Admits the nodes on which each cluster mount of the task can get a volume. Undefined without such mounts. */
 export function clusterVolumeFilter(task: Task, usage: ClusterVolumeUsage): Filter | undefined {
   if (clusterMountsOf(task).length === 0) return undefined
   const obstaclesOf = ({ node }: NodeLoad): readonly VolumeObstacle[] => {
@@ -22,7 +22,9 @@ export function clusterVolumeFilter(task: Task, usage: ClusterVolumeUsage): Filt
   }
 }
 
-/** Whether the volumes that a task needs depend on its slot or id, so that it cannot be placed with its group. */
+/**
+ * Whether a cluster mount's source is a template. Each task may then need other volumes, so it is placed separately.
+ */
 export function hasOwnClusterVolumes(task: Task): boolean {
   return task.spec?.container?.mounts.some(({ type, source }) => type === 'cluster' && source.includes('{{')) ?? false
 }

@@ -30,7 +30,7 @@ export function clusterMountsOf(task: Task): readonly Mount[] {
   return task.spec?.container?.mounts.filter(({ type }) => type === 'cluster') ?? []
 }
 
-/** The use of cluster volumes by tasks, including those placed by the present plan. */
+/** Tracks which tasks use each cluster volume, including tasks placed in the current scheduling pass. */
 export class ClusterVolumeUsage {
   readonly #view: StoreView
   /** By volume id. Built at first use, since it reads all tasks. */
@@ -96,7 +96,7 @@ export class ClusterVolumeUsage {
     return isGroup ? { ...first, reason: `no volume of ${source} is free: ${first.reason}` } : first
   }
 
-  /** A replacement prefers the volumes of its predecessor. Two mounts of a task get different volumes. */
+  /** The volumes of a group, without those that the task's other mounts have taken. Its predecessor's come first. */
   #group(group: string, task: Task, taken: readonly ClusterMount[]): readonly ClusterVolume[] {
     const before = this.#view.get('task', task.restart?.predecessorId ?? '')?.clusterVolumes?.mounts ?? []
     const rank = ({ id }: ClusterVolume): number => {

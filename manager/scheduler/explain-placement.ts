@@ -11,7 +11,7 @@ import type { NodeLoad } from './node-load.ts'
 import { surroundingsOf } from './filter-input.ts'
 import { VolumeHomes } from './volume-homes.ts'
 
-/** What each node lacks for a task, not counting the task itself, and a sentence on what the task waits for. */
+/** Says what a task is doing or waiting for, and what each node lacks for it. Its own resources count as free. */
 export function explainPlacement(
   view: StoreView,
   task: Task | undefined,

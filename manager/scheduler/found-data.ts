@@ -30,7 +30,10 @@ export function unheardNodes(view: StoreView, inventories: VolumeInventories): r
   )
 }
 
-/** After a restore of the cluster: a node whose copy may have taken over since the backup was made. */
+/**
+ * Finds a node that holds a copy of the volume and has not reported since the cluster was restored. Its copy may have
+ * become the live data after the backup was made.
+ */
 export function unheardCopyHolder(view: StoreView, inventories: VolumeInventories, volume: Volume): Node | undefined {
   const holders = volume.copies.flatMap(({ nodeId }) => view.get('node', nodeId) ?? [])
   const suspects = holders.filter(({ hasUnknownVolumes }) => hasUnknownVolumes === true)
@@ -59,7 +62,8 @@ function alternatives(view: StoreView, inventories: VolumeInventories, volume: V
   const name = volumeName(volume)
   const recorded = new Set(view.volumesNamed(name).map(({ nodeId }) => nodeId))
   const same = inventories.holdersOf(name).filter(id => !recorded.has(id) && !inventories.isEmpty(name, id))
-  // Newest first. If the volume has copies, skip replaced data, which is older. Data without an expiry may be a copy.
+  // Data that nodes have set aside, newest first. If the volume has copies, skip data with an expiry: it was replaced,
+  // and is older. Data without an expiry may be a former copy.
   const earlier = inventories
     .setAsideFrom(name)
     .filter(({ expiresAtMs }) => expiresAtMs === 0 || volume.copies.length === 0)

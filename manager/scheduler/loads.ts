@@ -4,7 +4,7 @@ import { concernsTasks } from '../store/node-status.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import { NodeLoad } from './node-load.ts'
 
-/** The load of every node, counting these tasks and the failures of those that the scheduler placed. */
+/** Computes each node's load from these tasks. A failed task counts against its node only if the scheduler chose it. */
 export function loadsOf(view: StoreView, tasks: Iterable<Task>, nowMs: number): Map<string, NodeLoad> {
   const loads = new Map(view.list('node').map(node => [node.id, new NodeLoad(node)]))
   for (const task of tasks) {
@@ -48,13 +48,13 @@ export function groupKey(task: Task): string {
 type ChangeOf<K extends StoreChange['kind']> = Extract<StoreChange, { readonly kind: K }>
 
 /**
- * The loads of all nodes, updated as tasks and nodes change. With a million tasks, counting them for each plan would
- * take longer than the plan.
+ * The loads of all nodes, updated as tasks and nodes change. With a million tasks, recounting them for each scheduling
+ * pass would take longer than the pass.
  */
 export class LoadTable {
   #view: StoreView | undefined
   readonly #loads = new Map<string, NodeLoad>()
-  /** Plans depend on the order of nodes, which therefore must not depend on the order of their arrival. */
+  /** Whether `#loads` is sorted by node id. Placement depends on the order, so it must not be the order of arrival. */
   #isSorted = true
 
   /** The state that the loads were computed from; undefined before the first commit. */
@@ -66,7 +66,7 @@ export class LoadTable {
     this.#view = view
     if (changes !== 'all') {
       for (const change of changes) if (change.kind === 'task') this.#followTask(change, view)
-      // Nodes last, because they count their present tasks.
+      // Nodes last: a load that is rebuilt from the view already includes this commit's task changes.
       for (const change of changes) if (change.kind === 'node') this.#followNode(change, view)
     } else {
       this.#loads.clear()

@@ -16,8 +16,9 @@ export function nearlyFullFilter(): Filter {
 }
 
 /**
- * A task that replaces another may go to a nearly full node if it fits no other. Otherwise a crash, an update or a
- * reboot would end a service that is bound to its node, while there is still room to run it.
+ * Identifies tasks that replace another. They may go to a node with a nearly full disk if they fit nowhere else.
+ * Otherwise a crash, update or reboot would end a service that is bound to its node, while there is still room to run
+ * it.
  */
 export class Replacements {
   readonly #view: StoreView
@@ -33,7 +34,7 @@ export class Replacements {
    * node that was down name no predecessor.
    */
   has(task: Task): boolean {
-    // A one-off task may be the cleanup that frees space in a volume.
+    // One-off tasks get the same exemption: one may be the cleanup that frees space in a volume.
     if (isOneOff(task)) return true
     return (task.restart?.predecessorId ?? '') !== '' || this.#slotsOf(task.serviceId).has(slotOf(task))
   }

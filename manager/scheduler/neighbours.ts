@@ -7,7 +7,7 @@ type Counts = Map<string, number>
 
 /**
  * Counts the tasks of a service near a node: on the node, or on any node with the same value of a label. Counted when a
- * constraint first needs it, and updated during a plan.
+ * constraint first needs it, and updated as tasks are placed.
  */
 export class Neighbours {
   readonly #loads: ReadonlyMap<string, NodeLoad>

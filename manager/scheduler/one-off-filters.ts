@@ -59,7 +59,10 @@ function localVolumesOn(task: Task, node: Node): readonly string[] {
   })
 }
 
-/** A volume that is not sticky has no record, so what the nodes report decides. */
+/**
+ * Why the task may not use a non-sticky volume on this node; undefined if it may. The store does not track such
+ * volumes, so the nodes' reports say where the data is.
+ */
 function whyNodeIsWrongForVolume(
   view: StoreView,
   inventories: VolumeInventories,

@@ -22,7 +22,7 @@ export interface ExclusionContext {
   /** The loads that the filters use. */
   readonly loads: ReadonlyMap<string, NodeLoad>
   readonly predecessors: Predecessors
-  /** Tasks placed by this plan, which the view does not have yet. */
+  /** Tasks placed in this scheduling pass, which the view does not have yet. */
   readonly placed: Iterable<readonly [load: NodeLoad, task: Task]>
 }
 
@@ -39,7 +39,7 @@ export function predecessorsOf(view: StoreView, pending: readonly Task[]): Prede
     if (!byUpdate && !waitForPredecessor && besideSinceMs === undefined) return undefined
     const [named, service] = [view.get('task', predecessorId), view.get('service', task.serviceId)]
     if (named !== undefined && occupiesNode(named) && isTaskDesired(named)) return named
-    // Either of the two may have been restarted since.
+    // Fall back to the slot's placed task: this task or its predecessor may have been replaced by a restart.
     const placed = service && placedOf(service).get(taskSlotText(task))
     return placed?.find(isTaskDesired) ?? placed?.[0]
   }
@@ -47,8 +47,9 @@ export function predecessorsOf(view: StoreView, pending: readonly Task[]): Prede
 }
 
 /**
- * Finds the tasks that need their predecessor's place: they fit nowhere now, but would once it has stopped. A
- * start-first task gets it only for what the two cannot share, and if no other room is about to become free.
+ * Returns a test for whether a task that fits nowhere would fit once its predecessor has stopped. A start-first task
+ * passes only if the two cannot share a cluster volume, or if they conflict under EXCLUSIVE_FILTERS and no other task
+ * is about to make room.
  * @param filters the filters of the tasks' group
  */
 export function createExclusionCheck(filters: readonly Filter[], context: ExclusionContext): (task: Task) => boolean {
@@ -60,7 +61,7 @@ export function createExclusionCheck(filters: readonly Filter[], context: Exclus
     if (old === undefined || load === undefined) return false
     if (!isTaskDesired(old)) return restart?.excludesPredecessor === true
     if (isKeptFromVolumes(old, filters, context)) return true
-    // The old task no longer counts as a replica on its node: see Run.asIfStopping().
+    // Stop-first. The caller has already taken `old` out of the replica count; `shutdown` avoids doing that twice.
     if (restart?.waitForPredecessor) return isFitWithout([{ ...old, desiredState: 'shutdown' }], filters, context.loads)
     if (!filters.some(filter => EXCLUSIVE_FILTERS.has(filter.name) && !filter.isFit(load))) return false
     // A task that was created for one node fits only there.
@@ -111,7 +112,7 @@ function isFitWithout(
   }
 }
 
-/** The nodes of the tasks' predecessors that have their new image, so that no registry is needed there. */
+/** The nodes where a predecessor of these tasks has pre-pulled or run their new image, so no registry is needed. */
 export function preparedNodes(view: StoreView, tasks: readonly Task[]): ReadonlySet<string> {
   return new Set(tasks.flatMap(task => preparedNode(view, task) ?? []))
 }

@@ -4,8 +4,8 @@ import { occupiesNode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /**
- * The task with the placement that its successor would get. A changed placement replaces no task whose node satisfies
- * it, so the task's own copy may have constraints that the service no longer has.
+ * The task with its service's current placement rules, if its node meets them. Changing the rules does not replace such
+ * a task, so its own spec may have constraints that the service no longer has.
  */
 export function withPresentPlacement(view: StoreView, task: Task): Task {
   const service = occupiesNode(task) ? view.get('service', task.serviceId) : undefined

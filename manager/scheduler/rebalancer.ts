@@ -16,7 +16,9 @@ import { surroundingsOf } from './filter-input.ts'
 const CLUSTER = 'cluster'
 /** Time after the last change of any of its tasks before a service's next task moves. */
 const REST_MS = 5_000
-/** A service counts for the balance again when none of its tasks has ended by itself for this long. */
+/**
+ * After one of a service's tasks has ended by itself, its tasks are ignored for this long in balancing other services.
+ */
 const STEADY_MS = 600_000
 
 /**
@@ -91,7 +93,7 @@ class RebalancePass {
     const live = tasks.filter(occupiesSlot)
     if (coolDownMs === undefined || !isSettled(service, live)) return undefined
     const restMs = Math.max(...live.map(changedAtMs)) + REST_MS
-    // A task made for a move that ended before it replaced the old one: the move failed.
+    // Cool down after a failed move, whose new task ended before it replaced the old one.
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(task => task.meta?.updatedAtMs ?? 0)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
     const { loads, surroundings, transientIds: transientServiceIds } = (this.#snapshot ??= this.#takeSnapshot())

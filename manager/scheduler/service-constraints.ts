@@ -12,7 +12,7 @@ export interface AntiAffinity {
   readonly constraint: Constraint
 }
 
-/** Constraints between services, for one plan. Services with such constraints are looked up once. */
+/** Resolves affinities and anti-affinities between services for one scheduling pass. Anti-affinities are cached. */
 export class ServiceConstraints {
   readonly #view: StoreView
   #keepAway: readonly AntiAffinity[] | undefined
@@ -26,7 +26,10 @@ export class ServiceConstraints {
     return this.#idsFor(constraint, this.#view.get('service', task.serviceId))
   }
 
-  /** Anti-affinity applies in both directions, in any order of placement (D-871). */
+  /**
+   * The anti-affinities of other services against this task's service. They bind this task too, so that the order of
+   * placement does not matter (D-871).
+   */
   keepingAwayFrom(task: Task): readonly AntiAffinity[] {
     this.#keepAway ??= this.#view
       .list('service')
@@ -86,7 +89,7 @@ function ownConstraints(service: Service): readonly Constraint[] {
   return constraintsAboutServices(service.spec?.task?.placement?.constraints)
 }
 
-/** The constraints on services in a spec; a quick check for specs without any. */
+/** Parses the `service.*` constraints among these expressions, with a fast path if there are none. */
 export function constraintsAboutServices(expressions: readonly string[] | undefined): readonly Constraint[] {
   if (expressions?.some(text => ABOUT_SERVICES.test(text)) !== true) return []
   // Skip malformed constraints: the filter for node constraints reports them.

@@ -28,8 +28,8 @@ export interface VolumeNeed extends DataChoice {
 }
 
 /**
- * The nodes that have each volume's data (its "homes"), including the placements of one plan. Slots are bound by their
- * service's name, so that a stack finds its data after it is removed and deployed again.
+ * The nodes that have each volume's data (its "homes"), including those chosen in this scheduling pass. A volume
+ * records its users by service name and slot, so that a stack finds its data after it is removed and deployed again.
  */
 export class VolumeHomes {
   readonly #view: StoreView
@@ -115,7 +115,7 @@ export class VolumeHomes {
     if (tied === undefined) return undefined
     const moving = tied.volumes.find(volume => this.#homesOf(volume).some(home => home.volume?.move !== undefined))
     if (moving !== undefined) return `volume ${name} has to be on the node of volume ${moving}, which is moving`
-    // Records come first: a node that a volume has just left still reports it.
+    // Prefer the store's records to the nodes' reports: a node that a volume has just left still reports it.
     const nodesOf = (volume: string): readonly string[] =>
       this.#homesOf(volume).length > 0
         ? this.#homesOf(volume).map(home => home.nodeId)

@@ -11,7 +11,9 @@ import type { BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { stackChange, withErrorPrefix } from './stack-change.ts'
 
-/** Fields that a deployment cannot change. The availability belongs to `volume update`. */
+/**
+ * Volume fields that a deployment cannot change, and warns about. Availability is left out: `volume update` sets it.
+ */
 const IMMUTABLE_VOLUME_FIELDS = [
   'driver',
   'group',

@@ -28,8 +28,8 @@ interface StackContext {
 }
 
 /**
- * Creates and updates services after their networks, secrets and configs. Published ports and HTTP routes can move
- * between them.
+ * Creates and updates the stack's services. Call after its networks, secrets and configs are applied. Published ports
+ * and HTTP routes can move from one service to another.
  */
 export function applyServices(
   tx: StoreTx,

@@ -127,7 +127,10 @@ function withRollbackWarnings(change: StackChange, { revision, substitutes }: Ro
   return { ...change, problems }
 }
 
-/** A rollback from a failed deployment undoes that deployment, but not what somebody has done by hand since. */
+/**
+ * The spec to restore when a failed deployment is rolled back. Manual scaling since then is kept. An automatic rollback
+ * also keeps manual changes to services that the deployment did not wait for.
+ */
 function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: ServiceSpec): ServiceSpec {
   const name = nameOf({ spec })
   const failed = view.get('stack', request.name)?.revisions.findLast(each => revisionCause(each) !== 'outside-change')
@@ -145,7 +148,10 @@ function keepManualChanges(view: StoreView, request: ChangeStackRequest, spec: S
   return isScaled && spec.replicated !== undefined ? { ...spec, replicated } : spec
 }
 
-/** Marks the services that a rollback changed, so that their updates skip error-rate checks and labelled pauses. */
+/**
+ * Marks the services that a rollback changed, so that their updates skip error-rate checks and the pause of
+ * `shoal.update.pause-after`.
+ */
 function markRestored(tx: StoreTx, before: readonly Service[]): void {
   for (const { id, specVersion } of before) {
     const service = tx.get('service', id)

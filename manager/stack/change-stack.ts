@@ -74,7 +74,7 @@ function policyOf(
   view: StoreView,
   { watched, onFailure, deployer }: ChangeStackRequest,
 ): Pick<StackRevision, 'unconfirmed' | 'onFailure'> {
-  // An older manager that takes the lead would not roll back, so the client does.
+  // Store the policy only if all managers support it: an older leader would ignore it. Otherwise the client rolls back.
   const leaderRollsBack = onFailure !== undefined && managersWithout(view, 'outcomes').length === 0
   return {
     unconfirmed: watched,
@@ -98,7 +98,10 @@ function awaitedServices(
   })
 }
 
-/** The newest revision with its final outcome. Older clients detect failure themselves, possibly before the leader. */
+/**
+ * The newest revision, with the outcome that this request ends it with. A rollback after a failure marks a running
+ * revision as failed: older clients detect failure themselves, possibly before the leader.
+ */
 function lastRevision(
   tx: StoreTx,
   { name, afterFailure }: ChangeStackRequest,

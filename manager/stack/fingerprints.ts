@@ -20,7 +20,7 @@ const DIGITS = 16
 export function fingerprintsOf(
   content: RevisionContent & Partial<Pick<StackRevision, 'blobVersions'>>,
 ): Readonly<Record<string, string>> {
-  // The versions of secrets and configs that only some of their services use.
+  // Ids of the secret and config versions that this service uses, where the stack's services use different versions.
   const ownVersions = (spec: ServiceSpec): readonly string[] =>
     Object.entries(content.blobVersions ?? {})
       .flatMap(([use, id]) => (use.startsWith(`${nameOf({ spec })} `) ? id : []))

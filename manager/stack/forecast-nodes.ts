@@ -73,7 +73,10 @@ function hasOpenNode(view: StoreView, { spec }: Service): boolean {
     .some(node => isNodeOpen(node) && nodeMeetsConstraints(spec?.task?.placement?.constraints, node))
 }
 
-/** A pending task under the same id. A drain takes sticky volumes along, so their location is no obstacle then. */
+/**
+ * The task's pending replacement, under the same id. For a drain it has no sticky volume mounts, because the volumes
+ * move with the task and do not restrict its placement.
+ */
 function successorOf(service: Service, { id, meta, slot, endpoint, networks }: Task, isDrained: boolean): Task {
   const task = newTask({ id, service, slot, cluster: undefined, nodeId: '', desiredState: 'running', nowMs: 0 })
   const sticky = isDrained ? plainVolumeMounts(service, task.spec) : []

@@ -61,7 +61,9 @@ export function forecast(
   return { changes: forecasts, newVolumes: { volumes: newVolumes(tx, inventories, [...replaced.keys()], placed) } }
 }
 
-/** Replaces the tasks that the service's new spec ends. */
+/**
+ * Simulates the service's change in `tx`: removes outdated and surplus tasks, and creates the missing ones as pending.
+ */
 function replaceTasks(tx: StoreTx, serviceId: string, nowMs: number): Omit<TaskForecast, 'starting'> {
   const service = tx.get('service', serviceId)
   const live = tx.tasksOfService(serviceId).filter(task => isTaskDesired(task) && isTaskLive(task))

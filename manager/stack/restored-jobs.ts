@@ -15,8 +15,9 @@ import type { StoreView } from '../store/object-store.ts'
 import { hasVersionOf } from '../control/revision-content.ts'
 
 /**
- * The spec that a rollback restores. A job of `shoal up` gets no replicas, unless it is unchanged: an old migration
- * must not run on a newer schema. The next deployment gives them back.
+ * The spec that a rollback restores. A Compose service that runs to completion (a "job" here, not Swarm's job mode) is
+ * scaled to zero, unless it is unchanged: an old migration must not run on a newer schema. The next deployment restores
+ * its replicas.
  */
 export function withoutRerun(view: StoreView, revision: StackRevision, spec: ServiceSpec): ServiceSpec {
   const { name = '' } = spec.annotations ?? {}
@@ -31,7 +32,7 @@ export function withoutRerun(view: StoreView, revision: StackRevision, spec: Ser
   return heldJob(spec)
 }
 
-/** Scales a `shoal up` job to zero until its next deployment, and saves its replica count in a label. */
+/** Scales a run-to-completion Compose service to zero until its next deployment, and saves its replicas in a label. */
 export function heldJob(spec: ServiceSpec): ServiceSpec {
   const { name = '', labels } = spec.annotations ?? {}
   // Revisions from older Shoal versions lack COMPOSE_SERVICE_LABEL. Without it, dependents would wait for the job.
@@ -40,7 +41,7 @@ export function heldJob(spec: ServiceSpec): ServiceSpec {
   return { ...spec, annotations: { name, labels: held }, replicated: { replicas: 0 } }
 }
 
-/** Restores the replica count that a rollback took from a job. A file without `replicas` would leave it at zero. */
+/** Restores the replica count that heldJob() saved, if the file has no `replicas` and would thus leave it at zero. */
 export function withHeldReplicas(spec: ServiceSpec, present: Service | undefined): ServiceSpec {
   const replicas = Number(present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL])
   const omitsReplicas = spec.replicated !== undefined && spec.replicated.replicas === undefined
@@ -58,7 +59,7 @@ export function isAwaited({ services }: StackRevision, { annotations }: ServiceS
   )
 }
 
-/** Whether the service's last task from the time of the revision has ended with status 0, as a seed does. */
+/** Whether the service's last task from before the next revision exited with 0, as a one-shot command does. */
 function hadFinished(view: StoreView, revision: StackRevision, service: Service | undefined): boolean {
   if (service === undefined) return false
   const revisions = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions ?? []

@@ -27,8 +27,9 @@ export function areStacksSupported(view: StoreView): boolean {
 }
 
 /**
- * Stores the present content as a running revision.
- * @param last the revision before it, as replacedRevision() has returned it before the change
+ * Stores the stack's current content as a new, running revision.
+ * @param last the previous revision with its final outcome, which overwrites the stored one. Get it from
+ * replacedRevision() before changing the stack.
  */
 export function addRevision(
   tx: StoreTx,
@@ -39,7 +40,7 @@ export function addRevision(
 ): void {
   if (!areStacksSupported(tx)) return
   const stack = tx.get('stack', name)
-  // After scaling or an image update, keep the stack's project, but do not credit the last person who deployed it.
+  // After scaling or an image update, inherit the origin (repository, folder, commit), but not the person who deployed.
   const inheritedOrigin = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
   const revision: StackRevision = {
     ...note,
@@ -69,7 +70,8 @@ function trimmed(stack: Stack): Stack {
 }
 
 /**
- * The services that changed or failed outside any revision. Undefined if the stack matches its newest revision.
+ * The services that changed or failed outside any revision. Empty if the stack differs from its newest revision only in
+ * other ways; undefined if there is nothing to record.
  * @param rollbacks whether a service's own rollback counts. It is recorded only before the next deployment.
  */
 export function unrecordedChanges(
@@ -82,7 +84,8 @@ export function unrecordedChanges(
   const last = stack?.revisions.at(-1)
   if (services.length === 0 || !areStacksSupported(view)) return undefined
   if (stack === undefined || last === undefined) return services
-  // `docker service rollback` may lead anywhere, even to a failed version. That counts as a change like any other.
+  // Whether the service was rolled back automatically, or to the stack's rollback target. `docker service rollback` may
+  // lead elsewhere, even to a failed version, and then counts as an ordinary change.
   const isUndone = (service: Service): boolean => {
     if (service.rollout?.isRolledBack === true) return true
     if (service.updateStatus?.state.startsWith('rollback') !== true) return false

@@ -20,7 +20,7 @@ export interface RollbackTarget {
 export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
   const { revisions } = stack
   const hasFailed = (revision: StackRevision): boolean => revisionState(stack, revision) === 'failed'
-  // A failed image update undoes itself, so whoever rolls back then means the deployment before it.
+  // Skip failed automatic image updates: they undo themselves, so the deployment to undo is the one before.
   const latest = revisions.findLast(each => each.client !== IMAGE_UPDATES || !hasFailed(each))
   if (latest === undefined) return undefined
   const revision = revisions.findLast(
@@ -59,7 +59,7 @@ function isGood(stack: Stack, revision: StackRevision): boolean {
   // A revision can succeed while other services are broken. Reject it if all are, or if an awaited migration is.
   const broken = revision.services.filter(spec => revision.unproven[nameOf({ spec })] === true)
   if (broken.some(spec => broken.length === revision.services.length || isAwaited(revision, spec))) return false
-  // A rollback restores what has run well, and needs no new proof.
+  // A superseded rollback counts as good, because it restored content that had already run well.
   if (state !== 'failed') return state === 'succeeded' || (state === 'superseded' && revision.rollbackTo !== undefined)
   const next = stack.revisions.find(({ number }) => number === revision.number + 1)
   const wasKept =

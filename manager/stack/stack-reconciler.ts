@@ -40,8 +40,8 @@ interface Deps {
 }
 
 /**
- * Ends the revisions of stacks, rolls failed ones back, adds revisions for other clients, and deletes stacks without
- * objects. Key: a stack's name.
+ * Records the outcomes of stack revisions, rolls failed ones back, adds revisions for changes made outside the stack
+ * API (as by Docker's CLI), and deletes stacks without objects. Key: a stack's name.
  */
 export class StackReconciler implements Reconciler {
   readonly name = 'stacks'
@@ -100,7 +100,7 @@ export class StackReconciler implements Reconciler {
       return last.onFailure && this.#applyFailurePolicy(view, stack, last, nowMs)
     const verdict = judgeRevision(view, stack.id, last)
     if (verdict.state !== 'running') return withNewest(stack, endedRevision(view, last, verdict, nowMs))
-    // Scaling during a deployment must not take the deployment's place, or its rollback would be lost.
+    // Record no outside change, such as scaling, during a deployment: a new revision would cancel its rollback.
     return revisionCause(last) === 'outside-change' && last.onFailure === undefined ? undefined : NOTHING
   }
 

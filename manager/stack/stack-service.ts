@@ -108,12 +108,13 @@ export class StackService {
     nowMs: number,
   ): ReturnType<typeof changeStack> {
     const change = (): ReturnType<typeof changeStack> => changeStack(tx, request, idSupplier(ids), nowMs)
-    // Older clients undo a failed deployment themselves, which returns to what was served just before.
+    // Skip the check for lost HTTP access control when an older client undoes its failed deployment: that only returns
+    // to what was served just before.
     if (request.afterFailure === true) return change()
     return keepingProtection(tx, this.#routes, change, { isRollback: request.content === undefined })
   }
 
-  /** Created outside the transaction, which can run twice. */
+  /** Generates the ids for new objects outside the transaction, because that can run twice. */
   #newIds(request: ChangeStackRequest): readonly string[] {
     return Array.from({ length: idsNeeded(this.#store.view(), request) }, () => createId(this.#random))
   }

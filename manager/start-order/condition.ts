@@ -28,7 +28,7 @@ export interface DependencyContext {
 }
 
 export function isMet(condition: DependencyCondition, service: Service, context: DependencyContext): boolean {
-  // Compose does not wait for a service with zero replicas, which is how a rollback leaves a `shoal up` job.
+  // Compose does not wait for a service with zero replicas. A rollback leaves run-to-completion services that way.
   if (isComposeService(service.spec?.annotations) && service.spec?.replicated?.replicas === 0) return true
   if (condition === 'completed') return hasCompleted(service, context)
   const mayComplete = isMeantToEnd(service)

@@ -16,13 +16,15 @@ import { hasGivenUp, isMeantToEnd, isMet, whenCompleted, type DependencyContext 
 import { dependenciesOf, findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
 
 /**
- * `docker stack deploy` updates services one by one in any order, so a job may be updated shortly after its dependents.
+ * How long an update waits in case a job that it depends on is updated too. `docker stack deploy` updates services one
+ * by one, in any order.
  */
 const JOB_UPDATE_GRACE_MS = 3_000
 
 /**
- * Evaluates one service's dependencies during one decision (D-985). Returned texts complete the phrase "waits for".
- * Created only for services that have dependencies.
+ * Evaluates one service's dependencies during one reconciliation (D-985). A "job" here is any dependency that has to
+ * complete, such as a migration. Returned texts complete the phrase "waits for". Created only for services that have
+ * dependencies.
  */
 export class StartOrder {
   readonly #service: Service
@@ -81,7 +83,10 @@ export class StartOrder {
     return this.#awaitedServices(false) ?? this.#jobAboutToBeUpdated(status.startedAtMs)
   }
 
-  /** Until when the dependencies were being rolled out; Infinity while one is. Each has a deadline of its own. */
+  /**
+   * When the last rollout of a dependency ended; Infinity while one is rolling out or initialising its data. Each
+   * dependency has its own deadline.
+   */
   get busyUntilMs(): number {
     const { view } = this.#context
     const ends = this.#allDependencies().flatMap(({ target }) => {
@@ -113,7 +118,10 @@ export class StartOrder {
     return lastDependencyUpdateMs(this.#context.view, this.#service)
   }
 
-  /** Whether the update that made the task has waited already. It has not if it replaced a task that never started. */
+  /**
+   * Whether an update created the task after waiting for the dependencies. An update does not wait before it replaces a
+   * task that never started.
+   */
   #hasWaited(task: Task): boolean {
     if (task.restart?.byUpdate !== true) return false
     // With a short task history the predecessor is deleted at once. Then use the task's own state.
@@ -153,7 +161,9 @@ export class StartOrder {
     return `${job.fullName} (it may be updated too)`
   }
 
-  /** The task's version. Specs without relevant differences count as one version, and each run of a job as another. */
+  /**
+   * The task's spec version: the current one if its spec is equivalent, and -1 for an earlier iteration of a Swarm job.
+   */
   #versionOf(task: Task): number {
     const { specVersion, jobStatus } = this.#service
     if (isJobMode(serviceMode(this.#service)) && task.jobIteration !== jobStatus?.iteration) return -1

@@ -9,14 +9,17 @@ export type BlobKind = 'secret' | 'config'
 export type Blob = Secret | Config
 
 /**
- * The name that users know. An earlier version does not have it in its spec, so that the store's index finds the
- * newest.
+ * The name of a secret or config. Superseded versions have no name in their spec, so that the store's name index finds
+ * only the newest.
  */
 export function blobNameOf(blob: Blob): string {
   return blob.spec?.annotations?.name || blob.earlierVersionOf
 }
 
-/** Detected by the missing name: a manager of the first release drops the field earlierVersionOf. */
+/**
+ * Whether a newer version has replaced this secret or config. Checks for the missing name, because managers of the
+ * first release drop `earlierVersionOf`.
+ */
 export function isEarlierVersion(blob: Blob): boolean {
   return (blob.spec?.annotations?.name ?? '') === ''
 }

@@ -31,8 +31,8 @@ export function resolveImage(view: StoreView, reference: string): PushedImage | 
 }
 
 /**
- * Like resolveImage(), but a stack's build takes over its tag only while that stack runs it. Builds themselves need the
- * newest version, since one image of a deployment may be built from another.
+ * Like resolveImage(), but if a stack built the tag's newest version, prefers the version that this stack's services
+ * use. Builds need resolveImage() instead, since one image of a deployment may be built from another.
  */
 export function deployedImage(view: StoreView, reference: string): PushedImage | undefined {
   const newest = resolveImage(view, reference)

@@ -25,7 +25,7 @@ export function checkImageUse(
   const { repository } = parseReference(reference)
   const versions = versionsOf(view, reference)
   if (versions.some(({ owner }) => owner === undefined || owner.stack === stack)) return
-  // Nodes keep images that the catalog has dropped, and those that were built there.
+  // Check the name even without a catalog entry: nodes keep images that the catalog has dropped, or that they built.
   if (versions.length > 0 || isOfOtherStack(view, hooks, stack, repository))
     throw outOfScope(
       `the image ${reference} belongs to another stack than ${stack}; an admin can share one with "shoal machine push"`,

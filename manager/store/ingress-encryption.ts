@@ -12,7 +12,10 @@ export function canEncrypt(node: Node): boolean {
   return supports(node, 'ingress-changes') && (node.description?.encryption?.keys.length ?? 0) > 0
 }
 
-/** The nodes that hold up the next step. One that is down counts too, since its containers may still serve. */
+/**
+ * The nodes that delay encryption: before it starts, those that cannot encrypt; then those that have not completed the
+ * current step. Down nodes count too, since their containers may still serve.
+ */
 export function awaitedNodes(view: StoreView, { id, state }: Network): readonly Node[] {
   if (state?.encryptionStep === undefined) return view.list('node').filter(node => !canEncrypt(node))
   return view

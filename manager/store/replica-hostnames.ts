@@ -1,6 +1,6 @@
 /**
- * The host names of replicas with data under `shoal up`. Servers such as RabbitMQ file their data under the host name,
- * so it passes from task to task, and sticky volumes record it for the time when there is no task.
+ * Stable host names for stateful replicas deployed by `shoal up`. Servers such as RabbitMQ store their data under the
+ * host name, so each task inherits it, and sticky volumes record it for when there is no task.
  */
 import type { Task, Volume } from '../../src/api/generated/objects.ts'
 import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'

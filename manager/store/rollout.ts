@@ -7,19 +7,22 @@ import { managersWithout } from './outdated-managers.ts'
 
 /** The outcome of a rollout or revision that begins now. */
 export function runningOutcome(view: StoreView, nowMs: number): Outcome {
-  // An older manager may lead and never end the outcome, so clients are not shown a provisional one.
+  // Provisional outcomes are hidden from clients: an older manager may become leader and leave them running forever.
   const isProvisional = managersWithout(view, 'outcomes').length > 0
   return make('Outcome', { state: 'running', startedAtMs: nowMs, isProvisional })
 }
 
-/** Whether an update has begun without a rollout: the cluster has started it by itself, or an older leader has. */
+/** Whether an unfinished update has no `rollout` record, because the cluster itself or an older leader started it. */
 export function lacksRollout(service: Service): boolean {
   const { rollout, updateStatus } = service
   if (!hasUnfinishedUpdate(service) || rollout?.state === 'running') return false
   return rollout?.state !== 'failed' || (updateStatus?.startedAtMs ?? 0) > rollout.endedAtMs
 }
 
-/** A service that has not changed since version 0.3.0 has no stored rollout, and counts as succeeded. */
+/**
+ * The outcome of the service's last change. An unfinished update without a record counts as running. A service that has
+ * not changed since version 0.3.0 has no record either, and counts as succeeded.
+ */
 export function rolloutOf(service: Service): Outcome {
   if (lacksRollout(service)) return make('Outcome', { state: 'running' })
   return service.rollout ?? make('Outcome', { state: 'succeeded' })

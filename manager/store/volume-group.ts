@@ -18,7 +18,10 @@ export function involvedNodeIds({ nodeId, copies, move, copying }: Volume): read
   return [nodeId, ...copies.map(copy => copy.nodeId), ...[move, copying].flatMap(each => each?.toNodeId ?? [])]
 }
 
-/** Splits a node's volumes into groups: connected components over the slots of existing services, and over moves. */
+/**
+ * Splits a node's volumes into groups. Two volumes are in one group, transitively, if the same slot of an existing
+ * service uses both, or if they are part of the same move.
+ */
 export function groupsOf(view: StoreView, volumes: readonly Volume[]): readonly VolumeGroup[] {
   const linksOf = ({ users, move }: Volume): readonly string[] => [
     ...users.flatMap(({ service, slot }) => (view.findByName('service', service) ? `${service}/${slot}` : [])),

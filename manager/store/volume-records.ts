@@ -20,7 +20,7 @@ export function newVolume(id: string, name: string, node: Node, hasData: boolean
     spec: { annotations: { name } },
     nodeId: node.id,
     hostname: node.description?.hostname ?? node.id,
-    // An older agent does not report the start of a task.
+    // Assume data on an older node, whose agent does not report when a task starts on the volume.
     hasData: hasData || !supports(node, 'sticky-volumes'),
   })
 }
@@ -51,7 +51,7 @@ export function compareClaims(
   return Number(isPrimary(b)) - Number(isPrimary(a)) || aMs - bMs
 }
 
-/** The slots of a service that have a task, or are waiting for one to start. */
+/** The slots of a service whose task should run and has not ended, even if it has not started yet. */
 export function activeSlots(view: StoreView, serviceName: string): ReadonlySet<number> {
   const tasks = view.tasksOfService(view.findByName('service', serviceName)?.id ?? '')
   return new Set(tasks.filter(task => isTaskDesired(task) && isTaskLive(task)).map(({ slot }) => slot))

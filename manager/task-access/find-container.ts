@@ -68,7 +68,10 @@ function createdMsOf(task: Task): number {
   return task.meta?.createdAtMs ?? 0
 }
 
-/** Plain containers that are attached to a network of the cluster have a task too, but belong to their host. */
+/**
+ * Whether this is a service's task or a one-off task, and has a node. Excludes the network attachment tasks of
+ * standalone containers, which belong to their host.
+ */
 function isOfService(task: Task): boolean {
   return originOf(task) !== '' && task.nodeId !== '' && task.spec?.attachment === undefined
 }

@@ -12,7 +12,10 @@ import { splitFirst, streamOf, type RpcContext, type RpcHandler } from '../../sr
 const RELAYS_MAX = 1_000
 /** How long a node that was summoned may take to connect. */
 const ANSWER_TIMEOUT_MS = 5_000
-/** A summons is lost if the node's session ends just then, as it does when the node's description changes. */
+/**
+ * Delay before a node is asked once more to connect. The request (a "summons") is lost if the node's session ends just
+ * then, as it does when the node's description changes.
+ */
 const SUMMON_AGAIN_MS = 2_000
 const DOWN_CHECK_MS = 500
 
@@ -21,7 +24,7 @@ export interface TaskAccessRelayDeps {
   readonly random: Random
   /** Asks the leader to find the node and to summon it here. */
   readonly summon: RpcHandler<SummonRequest, SummonResponse>
-  /** Ends the connections to a node that is marked down, which the transport would keep for half a minute. */
+  /** Whether the node is marked down. Its relays are then closed, since the transport would take half a minute. */
   readonly isDown?: (nodeId: string) => boolean
 }
 

@@ -145,7 +145,7 @@ function cloneFindings({ nowMs }: DetectionContext, node: Node): readonly Findin
   ]
 }
 
-/** Reports nodes not seen since a restore. Their tasks still count as running, so nothing else would show it. */
+/** Reports nodes not seen since the cluster was restored. Their tasks count as running, so nothing else shows it. */
 function unseenFindings({ view }: DetectionContext, nodes: readonly Node[]): readonly Finding[] {
   const unseen = nodes.filter(node => node.expectedUntilMs > 0 && node.status?.state === 'unknown')
   if (unseen.length === 0) return []

@@ -16,7 +16,7 @@ import type { ServiceTaskSummary } from './task-summary.ts'
  * crash-looping replica would count intermittently.
  */
 const MIN_READY_MS = 10 * SECOND_MS
-/** Under `on-failure`, a task that ran longer than this is taken for a worker, not for a one-shot command. */
+/** Under `on-failure`, a task that ran longer than this counts as a long-running process, not a one-shot command. */
 const ONE_SHOT_MAX_MS = 5 * MINUTE_MS
 
 export interface ReplicaCount {

@@ -78,7 +78,8 @@ function crashLoop(
       holdMs: 0,
       tellAfterMs: MINUTE_MS,
       isRecovering: serving >= wanted && loops.every(series => isRecovering(series, context.nowMs)),
-      // Crash-looping tasks run only briefly, so they do not count as running.
+      // Critical if nothing serves, or no more tasks run than are crash-looping (those run only briefly). Stays
+      // critical.
       isCritical:
         serving === 0 ||
         running <= loops.length ||

@@ -102,7 +102,7 @@ export function dueMs({ meta, restart, status }: Task): number {
   return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0, hasNode ? status.appliedAtMs : 0)
 }
 
-/** Whether the service's previous run succeeded. Jobs keep no tasks of earlier runs. */
+/** Whether a scheduled service's previous run succeeded. Swarm jobs keep no tasks of earlier runs to judge by. */
 export function hasSucceededBefore({ spec }: Service, tasks: readonly Task[]): boolean {
   const before = tasks.filter(task => task.spec?.forceUpdate === (spec?.task?.forceUpdate ?? 0) - 1)
   return before.some(task => stateOf(task) === 'complete') && !before.some(hasFailed)

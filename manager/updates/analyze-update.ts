@@ -9,9 +9,15 @@ import { groupBy } from '../../src/base/group-by.ts'
 const SUSPICION_TTL_S = 10
 /** Error rate at which the old version counts as failing too. */
 const OLD_VERSION_ERROR_RATE = 0.2
-/** A longer warm-up behind a proxy, whose errors look the same for a failing backend and one not listening yet. */
+/**
+ * The longer warm-up for a service behind a proxy service such as nginx, whose errors look the same for a failing
+ * backend and one that is not listening yet.
+ */
 const INDIRECT_WARM_UP_MS = 30_000
-/** Error rates above which a new task is suspected. A proxy's responses include those that old tasks have served. */
+/**
+ * Error rates above which a new task is suspected. Lower behind a proxy service (`indirect`), whose responses include
+ * those that old tasks have served.
+ */
 const ERROR_RATE_MAX = { direct: 0.5, indirect: 0.25 }
 
 /** State of a new task that is suspected of failing: since when its responses have mostly been errors of one kind. */

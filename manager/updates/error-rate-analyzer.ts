@@ -47,7 +47,7 @@ export class ErrorRateAnalyzer implements LeaderService {
 
   start(): void {
     const { store, clock } = this.#deps
-    // Queue this write before the orchestrator's first decision, which might complete an unmonitored update.
+    // Queue this write before the orchestrator's first decision, which could otherwise complete an update unchecked.
     const hasUpdates = this.#monitoredServices(store.view()).length > 0
     const takenOver = hasUpdates ? this.#write(tx => this.#suspectAll(tx)) : undefined
     this.#group.run('analyze the error rates of updates', async signal => {

@@ -48,7 +48,7 @@ export interface RenewalInfo {
   readonly explanationUrl: string | undefined
 }
 
-/** Why an order failed, as far as the remedies differ. Stored in the status of certificates. */
+/** Why an order failed, with one value for each distinct remedy. Stored in the certificate's status. */
 export type RefusalCause =
   | 'limit'
   | 'unreachable'
@@ -79,8 +79,8 @@ export interface CertificateAuthority {
   /** A new account key, and the digest that HTTP-01 challenges are answered with. */
   createKey(): Promise<{ readonly keyPem: string; readonly thumbprint: string }>
   /**
-   * Orders a certificate for a host. Port 80 of the nodes answers HTTP-01 challenges without preparation.
-   * Does not wait for a rate limit to end.
+   * Orders a certificate for a host. HTTP-01 needs no callback, because the nodes answer its challenges on port 80 by
+   * themselves. Does not wait for a rate limit to end.
    * @throws CertificateRefusal with the authority's reason
    */
   order(account: AcmeAccount, order: CertificateOrder, signal: AbortSignal): Promise<IssuedCertificate>

@@ -37,7 +37,7 @@ export class CsiRefusals {
   readonly #last = new Map<string, { readonly request: string; readonly error: ShoalError }>()
 
   /**
-   * Calls `send`, unless the plugin has refused the same request for good.
+   * Calls `send`, unless the same request has already failed with a non-retryable error, which is then thrown again.
    * @param key distinguishes requests of one method that alternate, such as those for two nodes
    */
   async unlessRefused<Req, Res>(

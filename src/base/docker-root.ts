@@ -1,6 +1,9 @@
-/** dockerd's default data root. Agents for backups, logs and metrics read its `volumes` and `containers`. */
+/** dockerd's default data root. Third-party backup, log and metrics tools read its `volumes` and `containers`. */
 export const DOCKER_ROOT = '/var/lib/docker'
-/** A file in Shoal's data root with the path of dockerd's. `swarm adopt` writes it before the first stack moves. */
+/**
+ * A file in Shoal's data root that contains the path of dockerd's data root. `swarm adopt` writes it before it migrates
+ * the first stack.
+ */
 export const ADOPTED_ROOT_FILE = 'adopted-root'
 
 /**

@@ -4,10 +4,8 @@
 export type Family = 'apt' | 'dnf'
 
 /**
- * - `runtime`: one of these must be there
- * - `required`: a dependency of the package
- * - `recommended`: installed where the system has it
- * - `optional`: installed by those who use it
+ * How much a host needs a program. `runtime`: an OCI runtime, of which one must be installed. `required`: a dependency
+ * of Shoal's package. `recommended`: installed if the distribution has it. `optional`: left to the user to install.
  */
 export type Need = 'runtime' | 'required' | 'recommended' | 'optional'
 

@@ -8,8 +8,8 @@ export interface SecurePostRequest {
 }
 
 /**
- * Posts JSON to a server outside the cluster, as this node. Rejects with a ShoalError of kind unavailable on a timeout,
- * or when the server's certificate is not from one of the trusted roots.
+ * Posts JSON to a server outside the cluster, with this node's client certificate. Rejects with a ShoalError of kind
+ * unavailable on a timeout, or when the server's certificate is not from one of the trusted roots.
  */
 export type SecurePost = (request: SecurePostRequest) => Promise<{ readonly status: number; readonly body: string }>
 

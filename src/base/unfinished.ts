@@ -28,7 +28,10 @@ export async function withUnfinishedNote<T>(
   }
 }
 
-/** As `withUnfinishedNote`, for work whose own errors already say what to do. */
+/**
+ * Like `withUnfinishedNote`, but adds the note only if `signal` was aborted. For work whose own errors already say what
+ * to do.
+ */
 export async function withInterruptNote<T>(signal: AbortSignal, note: string, work: () => Promise<T>): Promise<T> {
   return withUnfinishedNote(() => (signal.aborted ? note : ''), work)
 }

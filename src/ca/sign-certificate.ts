@@ -18,8 +18,8 @@ export interface SigningParts {
 }
 
 /**
- * Signs a node certificate, and appends the intermediates that chain it to the root which all nodes trust. With an
- * external authority configured, only that one signs.
+ * Signs a node certificate, and appends the intermediates that chain it to the root which all nodes trust. If an
+ * external CA is configured, the local root key is never used.
  * @throws ShoalError `bad-certificate-request`, `external-ca-failed`
  */
 export async function signCertificate(

@@ -52,7 +52,7 @@ export async function askHidden(context: CliContext, question: string): Promise<
   }
 }
 
-/** Leaves the rest of the input for the next reader; ends on an interrupt. */
+/** Yields chunks of standard input, and leaves the stream open for the next reader. Throws on an interrupt. */
 async function* chunksOf({ stdin, signal }: CliContext): AsyncIterable<string> {
   addAbortSignal(signal, stdin)
   for await (const chunk of stdin.iterator({ destroyOnReturn: false })) yield String(chunk)

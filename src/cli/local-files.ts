@@ -22,7 +22,10 @@ export function pathWithin(folder: string, inner: string, rules: PathRules = pat
     : withSlashes(relativePath, rules)
 }
 
-/** Windows has no bit for "executable". As with docker, every file gets it, and only the owner may write. */
+/**
+ * The Linux mode for a local file. Windows has no executable bit, so there, as with docker, every file becomes
+ * executable, and only its owner may write.
+ */
 export function linuxMode(mode: number, rules: PathRules = path): number {
   return rules.sep === '/' ? mode : (mode & ~PERMISSIONS) | (mode & 0o755) | 0o111
 }

@@ -30,7 +30,7 @@ export async function readArchive(
     throw damaged('it is a zip archive; unpack it, and make a tar archive of its meta.json and tls folder')
   const files = new Map<string, Buffer>()
   const tar = createTarParser()
-  // The docker CLI omits the end-of-archive blocks and the padding of the last one.
+  // Pad the archive with zeros: the docker CLI omits the last file's padding and the end-of-archive blocks.
   tar.end(Buffer.concat([data, Buffer.alloc(3 * BLOCK_BYTES - (data.length % BLOCK_BYTES))]))
   try {
     for await (const entry of tar) files.set(entry.header.name.replace(/^\.\//, ''), await collect(entry))

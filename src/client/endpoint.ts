@@ -26,7 +26,10 @@ export type Endpoint =
   /** A named pipe of Windows: `\\.\pipe\NAME`. */
   | { readonly kind: 'npipe'; readonly path: string }
   | TcpEndpoint
-  /** `path`: the daemon's socket on that host; absent: the default of its CLI. */
+  /**
+   * A daemon reached over SSH. `path` is its socket on the remote host; without it, the CLI on that host uses its
+   * default.
+   */
   | {
       readonly kind: 'ssh'
       readonly host: string

@@ -1,8 +1,9 @@
 import type { Duplex } from 'node:stream'
 
 /**
- * A named pipe cannot be half-closed: Node closes it completely soon after end(), which would cut off the output of
- * `run -i`. Docker's pipes are in message mode, and treat an empty message as the end of the input.
+ * Makes end() on a Windows named pipe write an empty message, which Docker's message-mode pipes treat as the end of the
+ * input. A named pipe cannot be half-closed: Node would close it completely soon after end(), and cut off the output of
+ * `run -i`.
  */
 export function endByEmptyMessage<Pipe extends Duplex>(pipe: Pipe): Pipe {
   // The other side may have closed the pipe already.

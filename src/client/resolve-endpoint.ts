@@ -26,8 +26,8 @@ export interface ConnectionSettings {
 }
 
 /**
- * The current context, chosen as the docker CLI does: -c, else none while -H or a variable names a host, else
- * DOCKER_CONTEXT, else the one set by `context use` in config.json.
+ * The current context's name, chosen as the docker CLI does: -c, else `default` if -H, SHOAL_HOST or DOCKER_HOST is
+ * set, else DOCKER_CONTEXT, else the one set by `context use` in config.json, else `default`.
  * @throws ShoalError `bad-usage`, `bad-cli-config`
  */
 export function currentContext({ environment, connection = {} }: ConnectionSettings): string {
@@ -76,7 +76,7 @@ export async function resolveEndpoint(settings: ConnectionSettings): Promise<End
   const { 'ca.pem': ca, 'cert.pem': cert, 'key.pem': key } = await store.tlsOf(name)
   const hasTls = (ca ?? cert ?? key) !== undefined || SkipTLSVerify
   const endpoint = parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined)
-  // A context of `shoal machine` means Shoal, also if Docker was installed on its host later.
+  // A context created by `shoal machine` must reach Shoal's socket, even if Docker was installed on its host later.
   const isShoal = (Metadata['ShoalMachine'] ?? Metadata['ShoalCluster']) !== undefined
   return withToken(
     Host,

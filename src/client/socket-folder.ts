@@ -2,7 +2,10 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** Usable temporary folders. macOS limits socket paths to 104 bytes; ssh adds 17, and interprets spaces and %. */
+/**
+ * Matches the temporary folders that can hold an ssh control socket. macOS limits socket paths to 104 bytes, and ssh
+ * appends 17 bytes to the path and interprets spaces and % in it.
+ */
 const USABLE = /^[\w./+-]{1,64}$/
 
 /** Makes a private, temporary folder for a socket of OpenSSH with a short name. */

@@ -17,7 +17,8 @@ export interface Target {
 }
 
 /**
- * The endpoint with the token of the environment: SHOAL_TOKEN, or the one that a CI job's OIDC token is exchanged for.
+ * Returns the endpoint with a token for the gate: SHOAL_TOKEN, or the one that a CI job's OIDC token is exchanged for.
+ * Only an https:// address without a client certificate takes a token.
  * @throws ShoalError `bad-token`; `api-error` if the exchange is refused
  */
 export async function logIn(environment: Environment, target: Target): Promise<Endpoint> {

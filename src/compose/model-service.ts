@@ -169,7 +169,7 @@ export interface MountModel {
   readonly volume?: { readonly nocopy?: boolean; readonly subpath?: string; readonly labels?: TextMap }
   readonly tmpfs?: { readonly size?: Size; readonly mode?: number }
   readonly image?: { readonly subpath?: string }
-  /** Set for a bind mount whose source depends on where the client is; not part of the canonical file. */
+  /** Set by the loader for a bind mount whose source depends on where the client is. writeStack() omits it. */
   readonly relative?: RelativeSource
 }
 

@@ -43,7 +43,7 @@ export interface StackModel {
 
 export interface UnsetVariable {
   readonly warning: string
-  /** In an env file, the "$" is often part of a password. */
+  /** The kind of file that uses the variable. In an env file, an apparent variable is often a "$" in a password. */
   readonly usedIn: 'stack-file' | 'env-file'
 }
 
@@ -107,8 +107,8 @@ export interface SecretModel extends ExternalModel {
   /** Name of a variable in the client's environment. */
   readonly environment?: string
   /**
-   * A program to run on the client, with its arguments. Overrides `file` and `environment`, one of which Compose
-   * requires.
+   * A program and its arguments, run on the client; its output is the secret's data. Overrides `file` and
+   * `environment`, one of which Compose requires.
    */
   readonly 'x-command'?: Texts
   /** Whether data in sops format is decrypted. The loader sets it when it has done so. */
@@ -116,7 +116,7 @@ export interface SecretModel extends ExternalModel {
   readonly driver?: string
   readonly driver_opts?: TextMap
   readonly template_driver?: string
-  /** The data from `file`, `environment`, `content` or `x-command`; not part of the canonical file. */
+  /** The data that the loader read from `file`, `environment`, `content` or `x-command`. writeStack() omits it. */
   readonly data?: Uint8Array
 }
 export interface ConfigModel extends ExternalModel {

@@ -31,8 +31,9 @@ export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-
 
 const OOM_SCORE_PATH = '/proc/self/oom_score_adj'
 /**
- * With this margin, the OOM killer picks a Shoal process only if it exceeds every task by half of the host's memory.
- * That process is then the cause of the shortage, and containers survive it.
+ * How far Shoal's OOM score adjustment is below that of tasks. The OOM killer then picks a Shoal process only if it
+ * exceeds every task by half of the host's memory. Such a process is the cause of the shortage, and containers survive
+ * its death.
  */
 const OOM_SCORE_MARGIN = 500
 

@@ -6,7 +6,10 @@ import type { Logger } from '../base/logger.ts'
 export interface DockerSocketPaths {
   /** The default socket of docker clients. */
   readonly link: string
-  /** The socket of the host's main daemon. Other daemons, such as those of tests, do not create the link. */
+  /**
+   * The socket of the host's main Shoal daemon, and the link's target. Daemons on other sockets, such as those of
+   * tests, do not create the link.
+   */
   readonly own: string
   /** Where the programs and units of dockerd are installed. */
   readonly programs: readonly string[]

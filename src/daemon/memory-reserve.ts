@@ -8,7 +8,10 @@ import type { DaemonConfig } from './config/daemon-config.ts'
 import { SETTINGS } from './config/settings/settings.ts'
 
 const MIB = 1024 * 1024
-/** The default: a base for the system, the daemon and a manager, and a share for what grows with the containers. */
+/**
+ * The default reserve: `baseBytes` for the system, the daemon and a manager, plus `share` of the host's memory for
+ * overhead that grows with the containers. Capped by `bytesMax` and `shareMax`.
+ */
 const RESERVE = { baseBytes: 320 * MIB, share: 0.05, bytesMax: 2048 * MIB, shareMax: 0.5 }
 /** A lower limit is applied only once containers use at most this share of it, so that it kills none of them. */
 const FITTING_SHARE = 0.9

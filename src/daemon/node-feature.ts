@@ -132,8 +132,8 @@ export interface AgentIngress extends AsyncDisposable {
   describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }
   siteReport(): SiteReport | undefined
   /**
-   * Makes the health endpoint fail, and waits for load balancers to notice, if there are any and they have another
-   * node.
+   * Makes the health endpoint fail, and waits for external load balancers to notice, if there are any and they have
+   * another node to send traffic to.
    */
   divertTraffic(): Promise<void>
   /** Stops HAProxy, when the machine shuts down. Disposal leaves it running for the next daemon. */

@@ -26,7 +26,10 @@ const NO_MANAGER = 'there is no cluster yet, so one of the hosts must be a manag
 
 export interface NewMachine {
   readonly host: SshHost
-  /** Absent: a manager until the cluster has three. A member keeps its role. */
+  /**
+   * If absent, the host joins as a manager while the cluster has fewer than three, and otherwise as a worker. An
+   * existing member keeps its role.
+   */
   readonly role?: Role | undefined
   /** The driver, options and price of a machine that a driver has created. */
   readonly origin?: Omit<MachineOrigin, 'SSH'> | undefined

@@ -32,7 +32,7 @@ export async function attachCluster(
   const machines = nodes.map((node): KnownMachine => {
     const origin = originOfNode(node) ?? { SSH: node.Status?.Addr ?? '', Driver: SSH_DRIVER, HasDockerd: hasDockerd }
     const { user, ...hostAndPort } = parseSshTarget(origin.SSH)
-    // Where the cluster's creator used the same SSH user as on this manager, substitute the caller's user.
+    // Use the caller's SSH user for nodes that have no recorded user, or the same recorded user as this manager.
     const sshUser = user === undefined || user === foundersUser ? manager.target.user : user
     const target = node === self ? manager.target : { ...hostAndPort, ...(sshUser !== undefined && { user: sshUser }) }
     const SSH = before.find(({ NodeID }) => NodeID === node.ID && node !== self)?.SSH ?? describeTarget(target)

@@ -30,7 +30,7 @@ export interface KnownMachine extends MachineOrigin {
 export interface KnownCluster {
   readonly name: string
   readonly id: string
-  /** Its context's address. */
+  /** The Docker endpoint (`ssh://…`) of the cluster's CLI context. */
   readonly url: string
 }
 
@@ -102,7 +102,10 @@ export class KnownMachines {
   }
 }
 
-/** The value of DOCKER_HOST. With a path only where it is needed: older docker CLIs refuse one. */
+/**
+ * The machine's `ssh://` URL for DOCKER_HOST. It includes Shoal's socket path only if the host also has dockerd,
+ * because older docker CLIs refuse a path.
+ */
 export function urlOf({ SSH, HasDockerd }: MachineOrigin): string {
   return describeEndpoint({ kind: 'ssh', ...parseSshTarget(SSH), ...(HasDockerd === true && { path: SHOAL_SOCKET }) })
 }

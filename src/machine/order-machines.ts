@@ -64,7 +64,10 @@ export async function prepareOrders(
   return { driverName, driver, quoted }
 }
 
-/** A known machine keeps its location. Without `--region`, a new one gets the location of its cluster's machines. */
+/**
+ * The driver options of a machine. A known machine keeps its stored ones, except for OVERRIDABLE_OPTIONS. Without
+ * `--region`, a new one defaults to the location of a cluster member with the same driver.
+ */
 function optionsOf(
   name: string,
   { driver, options, clusterName, isAlone }: OrderOptions,

@@ -53,7 +53,7 @@ async function recordNewAddress(machine: KnownMachine, deps: MachineDeps): Promi
 export async function restartMachine({ Name, SSH }: KnownMachine, deps: MachineDeps): Promise<void> {
   const target = parseSshTarget(SSH)
   await using before = await SshHost.open(target, deps)
-  // Delayed, so that this command ends before its connection does.
+  // Delay the reboot by a second, so that the command returns before the SSH connection drops.
   const bootId = await before.run(
     `${BOOT_ID}; systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot`,
   )

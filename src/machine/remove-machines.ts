@@ -12,7 +12,10 @@ import { forgetHostKey } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 
-/** Tasks may wait five minutes for their successors, and then have their grace period. */
+/**
+ * Timeout of a drain. A task may keep running for five minutes while it waits for its replacement, and then has its
+ * stop grace period.
+ */
 const DRAIN_LIMIT_MS = 600_000
 const VOLUME_POLL_MS = 500
 

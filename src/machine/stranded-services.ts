@@ -3,7 +3,10 @@ import type { Node, Task } from '../api/engine/swarm-json.ts'
 import { isUnknownRoute, type ApiClient } from '../client/api-client.ts'
 import { hasText } from '../client/error-text.ts'
 
-/** What a change of nodes would stop; undefined if the managers are Docker's, or too old to say. */
+/**
+ * Asks the managers which services would stop if the nodes were changed as given. Undefined if the managers are
+ * Docker's, or too old to support the request.
+ */
 export async function planNodes(manager: ApiClient, Nodes: NodesPlanRequest['Nodes']): Promise<NodesPlan | undefined> {
   try {
     return await manager.post('/shoal/nodes/plan', { Nodes })
@@ -13,7 +16,10 @@ export async function planNodes(manager: ApiClient, Nodes: NodesPlanRequest['Nod
   }
 }
 
-/** The names of the services with a task on the node that has nowhere to go. Tasks of global services never move. */
+/**
+ * The names of the replicated services with a task on this node that no other node could run once `drained` are
+ * drained. Tasks of global services never move.
+ */
 export async function findStranded(manager: ApiClient, nodeId: string, drained: readonly Node[]): Promise<string[]> {
   const plan = await planNodes(
     manager,

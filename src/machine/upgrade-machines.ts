@@ -120,7 +120,7 @@ async function upgradeOne(
     const membership = await settledMembership(host, deps)
     if (membership === undefined)
       throw machineProblem(`${Name}: it has left its cluster. Run "shoal machine add ${Name}"`)
-    // A manager's own answer shows that its new process has caught up.
+    // If the upgraded node is a manager, ask it directly: its answer shows that its new process has caught up.
     const witness = membership.ControlAvailable === true ? host : manager
     await waitFor(`${Name} and all managers to be ready`, NODE_LIMIT_MS, deps, async () => {
       const nodes = await witness.api().get('/nodes')

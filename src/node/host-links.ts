@@ -34,7 +34,7 @@ export function hostLinks(
   }
 }
 
-/** Undefined if the link has gone. `eth0:1` names a further address of `eth0`. */
+/** The MTU of an interface; undefined if it no longer exists. An address alias such as `eth0:1` is read as `eth0`. */
 function readMtu(name: string): number | undefined {
   try {
     return Number(readFileSync(`/sys/class/net/${name.replace(/:.*/, '')}/mtu`, 'utf8'))

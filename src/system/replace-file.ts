@@ -95,7 +95,8 @@ export async function replaceFileFrom(
 ): Promise<void> {
   const { sync, mode = OWNER_ONLY, signal, check } = options
   const tempPath = path + UNFINISHED
-  // A stream that opens the file itself could create it after the removal below.
+  // Open the file here: a write stream would open it asynchronously, and could create it after the cleanup in `catch`
+  // has run.
   const fd = openSync(tempPath, 'w', mode)
   try {
     await pipeline(source, createWriteStream(tempPath, { fd, flush: sync }), { signal })

@@ -21,7 +21,8 @@ const SECOND_NANOS = 1_000_000_000n
 const EMPTY_DIGEST = sha256('')
 
 /**
- * Streams the changed files as a tar, fetching their contents and recording their checksums in the new list.
+ * Streams the changed files of a build context as a tar. Fetches their contents from the client, and records their
+ * checksums in `changes.after`.
  * @throws `build-files-failed`
  */
 export async function* changesAsTar(changes: ListChanges, listing: Listing, pace: Pace): AsyncIterable<Uint8Array> {
@@ -59,7 +60,7 @@ function* prefetch(fetches: Iterator<Fetch, undefined>, listing: Listing): Gener
   const sizes: number[] = []
   let aheadBytes = 0
   for (let fetch = fetches.next().value; ; aheadBytes -= sizes.shift() ?? 0) {
-    // Request in bursts: a write to the client costs more than a request within it.
+    // Request files in bursts, so that many requests share one write to the client, which is the larger cost.
     if (queue.length <= AHEAD_FILES - BURST_FILES)
       for (; fetch !== undefined && queue.length < AHEAD_FILES; fetch = fetches.next().value) {
         const { size } = fetch

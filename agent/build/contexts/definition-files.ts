@@ -7,7 +7,10 @@ import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
 /** Limit for a Dockerfile, and for a .dockerignore. */
 export const DEFINITION_BYTES_MAX = 1024 * 1024
 
-/** Reads a Dockerfile or a .dockerignore of a context on this host. Links stay within it. @throws `bad-dockerfile` */
+/**
+ * Reads a Dockerfile or a .dockerignore of a context on this host. Symlinks are resolved within `root`.
+ * @throws `bad-dockerfile`
+ */
 export async function readDefinitionFile(root: string, name: string): Promise<Buffer | undefined> {
   const path = await resolveInRoot(root, name)
   const found = await stat(path).catch(() => undefined)
@@ -34,7 +37,7 @@ export function ignorePatterns(text: string): readonly string[] {
   return text.split('\n').flatMap(line => {
     if (line.startsWith('#') || line.trim() === '') return []
     const [, not = '', pattern = ''] = /^(!?)\s*(.*)$/s.exec(line.trim()) ?? []
-    // The client refuses a "!" that stands alone.
+    // Pass a lone "!" on unchanged: the client rejects it.
     if (pattern === '') return [not]
     const clean = posix
       .normalize(pattern)

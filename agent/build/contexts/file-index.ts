@@ -13,7 +13,7 @@ const TYPE_BITS = {
   character: 0o20000,
   block: 0o60000,
 }
-/** The folder itself is not part of its list. */
+/** A synthetic entry for the context's root directory, which a FileList does not include. */
 const FOLDER: IndexedFile = { path: '', mode: TYPE_BITS.directory | CONTEXT_MODE, content: '', attributes: new Map() }
 
 /** Adapts a FileList for the build cache, which can then compute checksums without reading the files. */

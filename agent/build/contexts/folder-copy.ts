@@ -11,7 +11,7 @@ import { Listing } from './listing.ts'
 import type { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
 
-/** A copy's metadata, apart from its file list. */
+/** The metadata of a local copy of a client's build context, apart from its file list. */
 export interface CopyState {
   /** The total size of the copy's files. */
   readonly bytes: number
@@ -19,7 +19,10 @@ export interface CopyState {
   readonly shards: Shards
   /** The digest of the client's listing that this copy matches exactly; '' for none. */
   readonly listing: string
-  /** Checksums that builds have asked for, by file and name. */
+  /**
+   * Cached checksums of the paths that build steps have read, keyed by path and COPY options. Cleared when any file
+   * changes.
+   */
   readonly checksums: readonly (readonly [file: string, checksum: string])[]
 }
 
@@ -63,7 +66,10 @@ export class FolderCopy {
     return sharded ?? this.update(folder, { ...state, shards: [] })
   }
 
-  /** @returns undefined if the shards cannot be trusted */
+  /**
+   * @returns undefined if the parallel listings (shards) are inconsistent or may have missed a hard link, so that the
+   * folder must be listed again in one piece
+   */
   async #update(folder: ClientFolder, state: CopyState): Promise<CopyState | undefined> {
     using listing = new Listing(folder, state.shards, this.#directory)
     const digest = await listing.complete()

@@ -13,7 +13,10 @@ import { Pace } from './pace.ts'
 
 /** Length of the ids that clients see. */
 const ID_LENGTH = 25
-/** Raised when lists or checksums change their form. Copies of another format are deleted. */
+/**
+ * The version of the on-disk format. Increment it when file lists or checksums change their form. Copies of another
+ * version are deleted.
+ */
 const FORMAT = 2
 /** Limit of kept copies of one folder. Further concurrent builds each get a temporary copy. */
 const COPIES_MAX = 8
@@ -23,7 +26,7 @@ const METADATA_LIST_MAX = 100
 interface CopyMetadata extends CopyUse, CopyState {
   readonly format: number
   readonly bootId: string
-  /** Digest of the client's key and the folder's name. */
+  /** Identifies the client's folder: a digest of BuildKit's shared key and the folder's name. */
   readonly folder: string
   readonly name: string
   readonly createdMs: number
@@ -31,8 +34,8 @@ interface CopyMetadata extends CopyUse, CopyState {
 }
 
 /**
- * Folders of clients as they were at their last build, so that the next one transfers only what has changed. One build
- * at a time uses a copy.
+ * Local copies of clients' build contexts as they were at their last build, so that the next one transfers only what
+ * has changed. One build at a time uses a copy.
  */
 export class KeptFolders implements ClientFolders {
   readonly #root: string

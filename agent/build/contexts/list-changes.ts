@@ -39,8 +39,8 @@ interface Ancestor {
 }
 
 /**
- * Diffs a client's sorted listing against a copy's list, and records on disk how to update the copy: first removals,
- * then writes.
+ * Diffs a client's sorted listing of its build context against the file list of the daemon's cached copy, and records
+ * on disk how to update the copy: first removals, then writes.
  */
 export class ListChanges implements Disposable {
   /** The copy's file list after the update. */
@@ -58,7 +58,10 @@ export class ListChanges implements Disposable {
   readonly #before: Iterator<KnownFile, undefined>
   #nextOldFile: KnownFile | undefined
   #lastPath = ''
-  /** The last removed path. Entries below it are skipped: they are gone, and their paths may now lead elsewhere. */
+  /**
+   * The last removed path. Old entries below it are skipped: they are removed with it, and it may be replaced by a
+   * symlink.
+   */
   #lastRemoved: string | undefined
   #hasNewContents = false
 
@@ -139,7 +142,7 @@ export class ListChanges implements Disposable {
     let known = this.#nextOldFile?.stat.path === stat.path ? this.#nextOldFile : undefined
     if (known !== undefined) this.#nextOldFile = this.#before.next().value
     if (known !== undefined && this.#isRemoved(known)) known = undefined
-    // A hard link would stay with the old contents of a file that is written again.
+    // Once any file has been rewritten, recreate the hard links that follow: they could still point to its old inode.
     const isStale = isHardLink(stat) && this.#hasNewContents
     const isKept = known !== undefined && isSameFile(known, file) && !needsRefetch(known) && !isStale
     if (known !== undefined && isKept) this.after.addUnchanged(known)

@@ -1,6 +1,7 @@
 /**
  * A client lists a folder on one thread, at about 25 µs a file, which dominates a cached build. So a large folder is
- * listed in parallel shards: groups of directories from the last list, and the rest.
+ * listed by parallel requests: one for each shard (a group of directories chosen from the previous build's file list),
+ * and one for all other files.
  */
 import type { FileSelection, Shards } from '../../../src/api/engine/client-folders.ts'
 import type { FileList } from './file-list.ts'
@@ -14,7 +15,10 @@ const ENTRIES_MIN = 4_000
 const DIRECTORIES_MAX = 400
 /** Paths that every client version matches literally when they are used as patterns. */
 const LITERAL = /^[\w@./-]{1,80}$/
-/** With more changed files than this, listing again without shards costs little next to their transfer. */
+/**
+ * With more changed files than this, the search for hard links across shards is skipped, and the folder is listed again
+ * without shards. That costs little next to the files' transfer.
+ */
 const CHANGED_MAX = 10_000
 
 interface Directory {
@@ -50,8 +54,9 @@ export async function shardsOf(
 }
 
 /**
- * Whether a selection can be sharded. Its includes would widen each shard, and a path that begins with "!" would narrow
- * the others. A negated exclude with a wildcard makes the client walk excluded directories, including the shards.
+ * Whether the requested files can be listed in shards. Shards are expressed as include patterns, so other includes
+ * would add files to each shard, and a path that begins with "!" would exclude files from the other paths. A negated
+ * exclude with a wildcard makes the client walk excluded directories, including the shards.
  */
 function canShard({ includes, excludes, paths }: FileSelection): boolean {
   const isWildcardNegation = (pattern: string): boolean => /^\s*!.*[*?[\]^\\]/s.test(pattern.replace(/\/\*{1,2}$/, ''))
@@ -95,7 +100,7 @@ export async function mayHaveCrossShardHardLinks(
   pace: Pace,
 ): Promise<boolean> {
   const changed = new Map<number, string>()
-  // A collision of keys only costs a second listing.
+  // Hard links have the same mtime and size. A false match only costs a second listing.
   const keyOf = ({ stat }: ListedFile): number => (stat.modifiedNanos % 2 ** 52) + stat.size
   for (const file of changes.writes()) {
     if (isHardLink(file.stat) || changed.size === CHANGED_MAX) return true

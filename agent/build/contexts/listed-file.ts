@@ -65,7 +65,10 @@ export function isSameFile(a: ListedFile, b: ListedFile): boolean {
   return a.message.equals(b.message) || (isDeepStrictEqual(a.stat, b.stat) && modifiedNanosOf(a) === modifiedNanosOf(b))
 }
 
-/** The attributes that reach a context. BuildKit loses a file's capabilities on the way. */
+/**
+ * The extended attributes that are kept in a build context: only `user.*`. BuildKit also drops file capabilities when
+ * it transfers a context.
+ */
 export function attributesOf({ xattrs }: ClientFile): ReadonlyMap<string, Buffer> {
   const kept = Object.entries(xattrs).filter(([name]) => /^user\.[^=\0]+$/.test(name))
   if (kept.length === 0) return NO_ATTRIBUTES

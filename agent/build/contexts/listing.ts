@@ -14,7 +14,10 @@ import { RecordFile } from './record-file.ts'
 
 const FILES_MAX = 1_000_000
 
-/** A listed file, with the listing's part and the id by which its contents are requested. */
+/**
+ * A file in the client's listing. `part` is the index of the parallel transfer that listed it, and `id` requests its
+ * contents from that transfer.
+ */
 export interface OfferedFile extends ListedFile {
   readonly part: number
   readonly id: number
@@ -79,7 +82,7 @@ export class Listing implements Disposable {
     return transfer.requestContents(id, bytesMax)
   }
 
-  /** All parts as one list. Each part repeats the directories above its files. */
+  /** Merges all parts into one sorted list. Parent directories that several parts list appear only once. */
   *files(): Iterable<OfferedFile> {
     const cursors = this.#parts.flatMap(({ messages }, part): MergeCursor[] => {
       const rest = filesOf(messages, part)

@@ -3,8 +3,8 @@ import type { Clock } from '../../../src/base/clock.ts'
 /** Files that are handled in one turn of the event loop: a few milliseconds. */
 const FILES_PER_TURN = 1_000
 /**
- * Each fetch leaves about 1 KiB in V8's old generation, and V8 lets a busy process's heap grow fourfold before it
- * collects that. So force a collection at this interval.
+ * Each file fetched from a build client leaves about 1 KiB in V8's old generation, and V8 lets a busy process's heap
+ * grow fourfold before it collects that. So force a garbage collection after this many files.
  */
 const FETCHES_PER_COLLECTION = 20_000
 

@@ -110,7 +110,10 @@ async function sourcesOf(
   return sources
 }
 
-/** "file:…", "dir:…" or "multi:…". Also covers the flags that the classic builder's history does not show. */
+/**
+ * The combined checksum of all sources, as the classic builder's history shows it: "file:…", "dir:…" or "multi:…". It
+ * also covers --unpack and whether files become root's, which the rest of the history entry omits.
+ */
 function checksumOfAll(sources: readonly CopySource[], { unpack, from, dialect }: Copy): string {
   const [first, ...others] = sources.filter(({ count }) => count > 0)
   const kind = first?.count !== 1 || others.length > 0 ? 'multi' : first.isDirectory ? 'dir' : 'file'

@@ -49,7 +49,8 @@ export async function remoteSource(
   const asked = { address: written, checksum: copy.checksum }
   const { address, checksum } = (await session.request.policy?.address(asked)) ?? asked
   const git = parseGitAddress(address)
-  // git would follow redirects and submodules to any address, with the SSH keys of the host's root.
+  // Deployers may not ADD a repository: git would follow redirects and submodules to any address, with the SSH keys of
+  // the host's root user.
   if (git !== undefined && session.request.confinement !== undefined)
     throw notForDeployers('ADD of a git repository', GIT_REPOSITORY_REMEDY)
   const failed = (error: unknown): unknown => {

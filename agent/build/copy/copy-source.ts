@@ -1,6 +1,6 @@
 import type { CopyFilter } from './copy-filter.ts'
 
-/** One source of a COPY or ADD, as far as the cache key needs it. */
+/** One source of a COPY or ADD: a summary for the cache key, and lazy access to its files. */
 export interface CopySource extends SourceSummary {
   /** Finds or fetches the source's files. Not called on a cache hit. */
   readonly items: () => AsyncIterable<CopyItem>

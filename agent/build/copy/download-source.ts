@@ -53,7 +53,10 @@ export async function downloadSource(
   }
 }
 
-/** From the client's secrets HTTP_AUTH_TOKEN_HOST, else HTTP_AUTH_HEADER_HOST. */
+/**
+ * The Authorization header for a download, from the client's secret `HTTP_AUTH_TOKEN_<hostname>`, or else
+ * `HTTP_AUTH_HEADER_<hostname>`.
+ */
 async function authorizationFor(url: string, readSecret: BuildRequest['readSecret']): Promise<string | undefined> {
   const host = new URL(url).hostname.replace(/^\[|\]$/g, '')
   const token = secretLine(await readSecret?.(`HTTP_AUTH_TOKEN_${host}`))

@@ -4,7 +4,10 @@ import { copyFailed } from './copy-failed.ts'
 export interface FileMode {
   /** Computes new permissions from the present ones. */
   readonly apply: (mode: number, isFolder: boolean) => number
-  /** Undefined for a symbolic mode, which does not apply to destination directories that a copy creates. */
+  /**
+   * The mode if it was given in octal. Undefined for a symbolic mode, which does not apply to destination directories
+   * that COPY creates.
+   */
   readonly octal: number | undefined
 }
 

@@ -31,7 +31,10 @@ export async function* findItems(source: string, root: string, copy: Copy): Asyn
   }
 }
 
-/** With --parents the source is the root, or the directory before "/./", and the rest selects from it. */
+/**
+ * Splits a source into the path to copy and an include pattern. Only --parents has a pattern: the path is then the
+ * directory before "/./", or else the root, and the rest of the source is the pattern.
+ */
 function splitSource(source: string, copy: Copy): { readonly path: string; readonly include: string | undefined } {
   const escapesContext = /^\.\.(\/|$)/.test(posix.normalize(source.replace(/^\/+/, '')))
   if (escapesContext && copy.from === undefined && copy.dialect.checksCopySources)

@@ -51,7 +51,7 @@ export function heredocSource(
   }
 }
 
-/** The last part of a path as the name of a file in a directory. */
+/** A path's base name, or UNNAMED if that is empty, "." or "..", or contains a NUL. */
 export function safeName(path: string): string {
   const name = posix.basename(path)
   return /^\.{0,2}$|\0/.test(name) ? UNNAMED : name

@@ -11,7 +11,7 @@ const SET_GID = 0o2000
 export interface NewDirectories {
   /** Undefined: root, with the group of a parent that has the set-group-id bit. */
   readonly owner: Owner | undefined
-  /** 755 by default. Only the nine plain bits count. */
+  /** 755 by default. The setuid, setgid and sticky bits are ignored. */
   readonly permissions?: number | undefined
 }
 

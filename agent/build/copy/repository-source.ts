@@ -26,8 +26,8 @@ export async function repositorySource(address: GitAddress, copy: Copy, session:
     copy.exclude,
     keepsGitDir && [remote, ref],
   ]
-  // Key by the contents of the files only if they are already fetched and exclude .git, which differs between
-  // checkouts.
+  // The cache key uses the files' contents if they are already fetched and .git, which differs between checkouts, is
+  // not kept. Otherwise it uses the commit.
   const cacheKeyInputs =
     eagerCheckout === undefined || keepsGitDir ? byCommit : await checksumOf(eagerCheckout.item, session)
   return {

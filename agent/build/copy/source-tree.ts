@@ -6,7 +6,10 @@ import type { SourceFiles } from '../interpreter/operation.ts'
 import type { StepRoot } from '../step-root.ts'
 import { TreeChecksum } from './tree-checksum.ts'
 
-/** Checksum of a file or directory of a source. Follows links within it. Undefined when there is none. */
+/**
+ * The checksum of a file or directory in a context, stage or image. Symlinks in `path` are resolved within that source.
+ * Undefined if the path does not exist.
+ */
 export async function sourceChecksum(
   session: BuildSession,
   source: SourceFiles,

@@ -14,9 +14,9 @@ import { makeDirectories } from './make-directories.ts'
 
 interface Workdir {
   readonly path: string
-  /** Owner of new directories; '' leaves it to the kernel. */
+  /** The owner of new directories; '' skips the chown. */
   readonly user: string
-  /** Time of new directories, when the build sets one. */
+  /** The timestamp of new directories, if the build sets SOURCE_DATE_EPOCH. */
   readonly dateMs: number | undefined
 }
 

@@ -10,9 +10,9 @@ const TYPE_AT = 156
 const EXTENDED = 'x'.charCodeAt(0)
 
 /**
- * Clamps a tar's timestamps to the epoch, leaving everything else as it is. Only for the layers of builds, whose
- * numbers are octal or in pax records.
- * @param epoch seconds since 1970
+ * Lowers a tar's timestamps to at most `epoch`, leaving everything else as it is. Only for layers that builds have
+ * written: numeric fields must be octal or in pax records, not base-256.
+ * @param epoch SOURCE_DATE_EPOCH, in seconds since 1970
  */
 export async function* clampTimes(tar: AsyncIterable<Uint8Array>, epoch: number): AsyncIterable<Uint8Array> {
   let rest: Buffer = Buffer.alloc(0)

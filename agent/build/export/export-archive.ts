@@ -10,7 +10,10 @@ import { layOut, planLayout } from './image-layout.ts'
 import { documentOf, openLayers, type Blob, type Descriptor } from './layer-blobs.ts'
 import type { ArchiveOutput } from './output.ts'
 
-/** The client's name for the folder of `tar=false`. It writes index.json there by itself. */
+/**
+ * The id of the client's content store for an output with `tar=false`, which is a folder. The client writes index.json
+ * there itself.
+ */
 const FOLDER_STORE = 'export'
 
 /** Writes an OCI layout with the images to the client: as a tar, or into a folder. */

@@ -55,7 +55,7 @@ export async function exportFiles(
   }
 }
 
-/** The image's files as containers see them. Changes are discarded. */
+/** Mounts the image's root file system. Anything written to it is discarded on dispose. */
 async function rootOf({ diffIds }: BuiltImage, { snapshotter, store, random }: ExportDeps): Promise<StepRoot> {
   const layers = diffIds.map(diffId => store.layers.directory(diffId))
   return StepRoot.open(`export-${createHexId(random).slice(0, 12)}`, layers, { snapshotter, layers: store.layers })

@@ -76,7 +76,10 @@ export async function openLayer(
   return { ...layer, compression: compression.type }
 }
 
-/** Layers by their ids, as files. Dispose removes the temporary ones. */
+/**
+ * Opens each layer as a file in the requested compression. `packed` is keyed by diff id. Dispose removes any temporary
+ * files.
+ */
 export async function openLayers(
   diffIds: readonly string[],
   compression: Compression,

@@ -30,11 +30,11 @@ export interface ImageFormat extends OutputBase {
   /** Whether to use OCI media types. Undefined: only if the image needs them. */
   readonly hasOciTypes: boolean | undefined
   readonly annotations: readonly Annotation[]
-  /** Includes the inline-only provenance that clients request by default. */
+  /** Attaches provenance even if it was requested with `inline-only=true`, as clients do by default. */
   readonly hasInlineAttestations: boolean
   /** Attestations are OCI artifacts, not images. */
   readonly hasArtifacts: boolean
-  /** Clamps file times in the build's own layers to the epoch. */
+  /** Clamps file times in the layers above the base image to SOURCE_DATE_EPOCH. */
   readonly rewritesTimes: boolean
 }
 

@@ -7,7 +7,9 @@ export const PREDICATE_TYPE = 'https://slsa.dev/provenance/v1'
 const BUILD_TYPE = 'https://github.com/moby/buildkit/blob/master/docs/attestations/slsa-definitions.md'
 /** Left out of the minimal form, since they may be confidential. */
 const DETAIL_OPTIONS = /^(build-arg|label):/
-/** Options that say nothing about the result, and may have tokens of caches. */
+/**
+ * Options that are never recorded: they say nothing about the result, and `cache-imports` may contain access tokens.
+ */
 const OMITTED_OPTIONS = /^(attest:|frontend\.caps$|cache-imports$)/
 const ATTESTATION = /^(?:attest:|build-arg:BUILDKIT_ATTEST_)(.*)/
 
@@ -40,7 +42,10 @@ export interface ProvenanceRequest {
   readonly isDetailed: boolean
   readonly builderId: string
   readonly isReproducible: boolean
-  /** Attached only to images in registries and indexes. This is what clients request by default. */
+  /**
+   * Attach the provenance only to pushed images and to image indexes, and never write it as a file. Clients request
+   * this by default.
+   */
   readonly isInlineOnly: boolean
   /** The statement's file name in a `local` or `tar` output. */
   readonly filename: string

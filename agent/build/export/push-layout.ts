@@ -71,7 +71,11 @@ async function pushPacked(
   return layer
 }
 
-/** Only the daemon's configuration makes a registry insecure. @throws `not-supported` (not-implemented) */
+/**
+ * Refuses a client's `registry.insecure=true` unless the daemon's configuration already treats that registry as
+ * insecure.
+ * @throws `not-supported` (not-implemented)
+ */
 async function checkInsecure(domain: string, { registry }: ExportDeps, signal: AbortSignal): Promise<void> {
   if (await registry.isInsecure(domain, signal)) return
   throw new ShoalError(

@@ -24,7 +24,10 @@ export interface Operation {
   readonly history: string
   /** Everything that the operation reads outside its own stage. The client sends no other files. */
   readonly inputs: readonly Input[]
-  /** Reads what the result depends on. @param sources has the files of `inputs` */
+  /**
+   * Reads what the step's cache key depends on, such as checksums of source files, without running the step.
+   * @param sources opens the files of `inputs`
+   */
   prepare(session: BuildSession, sources: Sources): Promise<PreparedStep>
 }
 

@@ -22,7 +22,9 @@ export interface CacheKey {
 }
 
 interface CacheMetadata {
-  /** The display name. It also selects the cache in folders without a key, which versions up to 0.2 created. */
+  /**
+   * The display name. Folders created by Shoal 0.2 or earlier have no `key`, and are looked up by this name instead.
+   */
   readonly name: string
   readonly key?: CacheKey
   readonly createdMs: number
@@ -91,7 +93,11 @@ export class CacheFolders {
     return this.#register(id, { name, key, createdMs: nowMs, usedMs: nowMs, uses: 0 })
   }
 
-  /** Notes a use. @returns the directory to mount */
+  /**
+   * Creates and fills the data directory on first use, and updates the usage statistics. Does not increment `users`:
+   * the caller does that, and leave() decrements it.
+   * @returns the directory to mount
+   */
   async enter(folder: CacheFolder, fill: FillCache): Promise<string> {
     const path = this.#dataPath(folder.id)
     await (folder.made ??= makeData(path, fill).catch((error: unknown) => {

@@ -3,7 +3,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 export class CommandFailed extends ShoalError {
   readonly command: readonly string[]
   readonly exitCode: number
-  /** What follows the status in a message; '' unless the reason is known. */
+  /** The suffix after the exit code in error messages: ": out of memory: …" after an OOM kill, otherwise ''. */
   readonly reason: string
 
   /** @param memoryLimit describes the limit, if a process of the command was OOM-killed */

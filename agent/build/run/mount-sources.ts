@@ -45,7 +45,10 @@ export class MountSources {
     return pathIn(cleanups.use(await openDirectories(this.#session, directories, mapped)).root, mount)
   }
 
-  /** Copies the seed files of a cache. @returns the owner of their directory */
+  /**
+   * Fills a new cache mount with its initial files, which its `from` and `source` name.
+   * @returns the owner and mode of the source directory
+   */
   async copy(mount: CacheMount, destination: string): Promise<FileOwner> {
     await using cleanups = new Cleanups()
     const source = await this.open(mount, cleanups)

@@ -2,7 +2,10 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import type { CdiFile } from '../../engine/runtime/cdi-specs.ts'
 import { optionFields, switchOf } from './mount-fields.ts'
 
-/** A RUN --device request: "vendor.com/kind=name", "=*" for all of a kind, a kind alone for its first, or a class. */
+/**
+ * A RUN --device request for CDI devices. `name` is "vendor.com/kind=name", "vendor.com/kind=*" for all devices of that
+ * kind, "vendor.com/kind" for the first of them, or a value of the CLASS annotation.
+ */
 export interface WantedDevice {
   readonly name: string
   readonly required: boolean

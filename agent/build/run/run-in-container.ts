@@ -170,8 +170,9 @@ async function hasNonDirectoryParent(upper: string, path: string): Promise<boole
 }
 
 /**
- * Whether the image has this path. Overlay copies a directory up when an entry in it changes, but never a file that is
- * only mounted over.
+ * Whether a lower layer has this path, with the same type (directory or not). Always false for the runtime's own file
+ * mount points: overlayfs copies a directory up when an entry in it changes, but never a file that is only mounted
+ * over.
  */
 async function isInImage(layers: readonly string[], path: string, isDirectory: boolean): Promise<boolean> {
   if (MOUNT_POINTS.includes(path) && !isDirectory) return false

@@ -21,7 +21,10 @@ export interface RunPlan {
   readonly hostConfig: HostConfig
   readonly mounts: readonly RunMount[]
   readonly devices: readonly WantedDevice[]
-  /** Separates this build's caches from others of the same id; '' for none. */
+  /**
+   * The namespace of `--mount=type=cache` ids: BUILDKIT_CACHE_MOUNT_NS, prefixed with the stack in a deployer's build;
+   * '' for none.
+   */
   readonly cacheNamespace: string
   readonly script: Script | undefined
   /** Text of the step in the classic builder's history, where it serves as the cache key. */
@@ -108,7 +111,7 @@ function hostConfigOf({ network = 'default', security, line }: RunInstruction, r
       'entitlement-denied',
       `dockerfile line ${line}: entitlement ${name} is not allowed; grant it with --allow ${name}`,
     )
-  // Clients of the classic API grant nothing, and may use the host's network.
+  // The classic API has no entitlements (the list is undefined), and its builds may use the host's network without one.
   if (NetworkMode === 'host' && entitlements?.includes('network.host') === false) throw denied('network.host')
   if (security === 'insecure' && entitlements?.includes('security.insecure') !== true) throw denied('security.insecure')
   return { ...request.hostConfig, NetworkMode, Privileged: security === 'insecure' }

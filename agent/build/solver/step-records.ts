@@ -46,7 +46,10 @@ export class StepRecords {
     this.#clock = clock
   }
 
-  /** Loads the records of earlier runs whose layers are complete. */
+  /**
+   * Loads the records saved before the daemon started. Deletes those whose layer is missing, or was not synced to disk
+   * before a reboot.
+   */
   async open(): Promise<void> {
     this.#bootId = await readBootId()
     await mkdir(this.#root, { recursive: true, mode: 0o700 })

@@ -23,7 +23,10 @@ export function treeAfter(below: Tree, stepKey: string, layer: string | null): T
   return { key: keyOf(below.key, stepKey, layer), layers: layer === null ? below.layers : [...below.layers, layer] }
 }
 
-/** A deployer's builds find only the results of their own stack: a step may have read a secret. */
+/**
+ * Scopes a cache key to a deployer's stack, so that no other stack can reuse the result: a step may have read a secret.
+ * Without a stack, the key is unchanged.
+ */
 export function keyInStack(stack: string | undefined, key: string): string {
   return stack === undefined ? key : keyOf('stack', stack, key)
 }

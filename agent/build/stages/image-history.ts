@@ -29,8 +29,9 @@ export function filesEntry(createdBy: string, createdMs: number, hasLayer: boole
 }
 
 /**
- * Gives undated entries a neighbour's time, so that an unchanged build gets the same image id. They take the time of
- * the preceding step, or that of the next dated entry if no step of this build precedes them.
+ * Gives undated entries a neighbour's time, so that an unchanged build gets the same image id. The first group of
+ * consecutive undated entries takes the time of the next dated entry, if there is one. All others take that of the
+ * preceding dated entry.
  */
 export function datedHistory(history: readonly HistoryEntry[]): readonly HistoryEntry[] {
   const firstUndated = history.findIndex(({ created }) => created === undefined)

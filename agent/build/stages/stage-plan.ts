@@ -27,11 +27,14 @@ export interface StageSteps {
   readonly base: StagePlan
   /** The stage's FROM line, as written. */
   readonly title: string
-  /** Prefix of the names of steps: "build " or "". */
+  /** The stage's name and a space, as progress output shows it in "[build 2/5]"; '' in a Dockerfile with one stage. */
   readonly label: string
   /** Whether the stage's steps bypass the cache (--no-cache). */
   readonly noCache: boolean
-  /** Whether a base stage bypasses the cache. Later steps may depend on what it leaves outside its layers. */
+  /**
+   * Whether a base stage bypasses the cache. If so, this stage's steps (except COPY --link) run again too, since they
+   * may depend on the base's side effects outside its layers.
+   */
   readonly isBaseRebuilt: boolean
   readonly steps: readonly (FileStep | { readonly history: string })[]
 }

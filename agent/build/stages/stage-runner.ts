@@ -108,8 +108,8 @@ export class StageRunner implements AsyncDisposable {
     const { exchange } = request
     const stageSession = { ...session, request: { ...request, noCache: stage.noCache } }
     await using prepared = await operation.prepare(stageSession, from => this.#sourceFiles(sources.get(from)))
-    // Record the step as an input of the build. Leave out its cache key inputs (`facts`) if it reads only stages or
-    // images: a stage's files may differ between runs, and it records its own inputs.
+    // Add the step to the digest of the build's inputs. Leave out its cache key inputs (`facts`) if it reads only
+    // stages or images: a stage's files may differ between runs, and that stage's own steps are in the digest already.
     const readsOnlyStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
     request.noteInput?.([stage.label, instruction.line, operation.history, readsOnlyStages ? [] : prepared.facts])
     const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below

@@ -94,7 +94,8 @@ class StageWalk {
     const command = commandOf(node)
     const { kind } = instruction
     if (kind === 'cmd' || kind === 'entrypoint' || kind === 'healthcheck') this.#checkNotRepeated(kind, node, report)
-    // An unknown base image could set its own SHELL, but hardly any does.
+    // A custom SHELL suppresses this warning. A base image whose configuration is unknown is assumed to set none, as
+    // hardly any does.
     if ((kind === 'cmd' || kind === 'entrypoint') && instruction.command.shell && !this.#stage.config.Shell?.length)
       report(
         'JSONArgsRecommended',
@@ -147,7 +148,8 @@ class StageWalk {
   }
 
   #workdir(path: string, node: DockerfileNode, report: Report): void {
-    // A variable of an unknown base image may well be absolute.
+    // Do not warn if the path may use a variable from a base image whose configuration is unknown: it may expand to an
+    // absolute path.
     if (!this.#hasWorkdir && !path.startsWith('/') && !(this.#usedUnknownVariable && node.rest.includes('$')))
       report(
         'WorkdirRelativePath',

@@ -14,7 +14,10 @@ import type { BindSources } from './create/bind-sources.ts'
 
 export interface DockerFilesOptions {
   readonly dataRoot: string
-  /** dockerd's folder of containers; absent for a daemon that is not the host's main one. */
+  /**
+   * The path of dockerd's `containers` folder, where links for log shippers go. Absent unless this is the host's main
+   * Shoal daemon.
+   */
   readonly dockerContainers?: string | undefined
   readonly binds: Pick<BindSources, 'replacesDockerRoot'>
   readonly logger: Logger

@@ -31,7 +31,10 @@ import { unpackTar, type UnpackOptions } from './unpack-tar.ts'
 
 type TreeMounts = Pick<KernelMounts, 'attribute' | 'setAttribute' | 'makeNode'>
 
-/** Smaller uploads are read in this process: a connection that is handed to the helper cannot be reused. */
+/**
+ * An upload up to this size is read by the daemon. For a larger one the native helper may take over the client's
+ * connection, which then cannot be reused.
+ */
 export const SMALL_ARCHIVE_BYTES = 1 << 16
 /** A smaller file is packed in this process: the helper would take longer to start. */
 const SMALL_FILE_BYTES = 1 << 22

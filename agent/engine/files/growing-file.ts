@@ -42,7 +42,10 @@ export class GrowingFile {
     while (this.#length < length && this.#path === undefined) await abortable(this.#change.opened, signal)
   }
 
-  /** Streams the file's length as lines, for agent/trees/follow.c. A slow reader skips some, but never the last. */
+  /**
+   * Streams one line with the file's length whenever it grows, for agent/trees/follow.c. A slow reader misses
+   * intermediate lengths, but never the final one.
+   */
   lengths(signal: AbortSignal): Readable {
     let reported = 0
     const lines: Readable = new Readable({

@@ -5,10 +5,11 @@ import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
 import { pathOf } from './file-name.ts'
 
 /**
- * Removes an existing file at the path of a tar entry. Never follows a link, and keeps mounts.
+ * Removes an existing file at the path of a tar entry. Never follows a link, and refuses if something is mounted at or
+ * below the path.
  * @param keepsKind refuses to replace a directory by another kind of file, and vice versa
- * @returns 'directory' when the path already has the directory that the tar wants, 'changed' when cached paths may be
- * stale
+ * @returns 'directory' if the entry is a directory that exists already; 'changed' if a directory or symlink was
+ * removed, so cached paths may be stale
  * @throws `file-in-the-way`
  */
 export async function makeRoom(

@@ -8,7 +8,7 @@ import type { UnpackOptions } from './unpack-tar.ts'
 
 export interface PackTreeOptions {
   readonly root: ConfinedRoot
-  /** Path of the first entry; '' packs only its contents. */
+  /** The name in the tar of the file or directory being packed; '' packs only the directory's contents. */
   readonly name: string
   readonly selection?: Selection
 }
@@ -78,7 +78,10 @@ export function graftArguments(start: string, { destination, source, owner, mode
  */
 export type LayerKind = 'layer' | 'layer-in-place' | 'layer-of-files'
 
-/** Where a layer's tar is saved: as parts to reassemble it from, or whole if those do not suffice (parts.c). */
+/**
+ * Where a layer's tar is saved. `parts` gets the tar without file contents, which the unpacked layer has. `whole` gets
+ * the full tar instead if it cannot be rebuilt from those (agent/trees/parts.c).
+ */
 export interface KeptTar {
   readonly parts: string
   readonly whole: string

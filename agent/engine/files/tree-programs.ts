@@ -20,7 +20,7 @@ export interface FollowedTar {
   readonly lengths: Readable
   /** The program that decompresses the file; '' for a plain tar. */
   readonly tool: string
-  /** The decompressed tar may have this many bytes, or `ratioMax` times the file's length so far. */
+  /** Size limit of the decompressed tar: the larger of this value and `ratioMax` times the file's length so far. */
   readonly bytesFree: number
   readonly ratioMax: number
   readonly onRead: (bytes: number) => void

@@ -25,7 +25,7 @@ export interface ImageMark {
 
 /**
  * Records why each image is on this host, in one file per image. Disk cleanup never removes an unmarked image, so a
- * mark that is lost or cannot be written only costs space. Changes take effect before their promise settles.
+ * mark that is lost or cannot be written only costs space. Changes apply in memory at once, before they reach the disk.
  */
 export class ImageMarks {
   readonly #root: string

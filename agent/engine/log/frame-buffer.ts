@@ -1,6 +1,8 @@
 import { FRAME_HEADER_BYTES, writeFrameHeader } from '../../../src/api/engine/stream-frame.ts'
 
-/** Collects lines of output in one buffer, because several small buffers for each line cost more than the line. */
+/**
+ * Collects log lines and their frame headers in one buffer, to avoid the cost of several small allocations per line.
+ */
 export class FrameBuffer {
   #buffer: Buffer | undefined
   #size = 0

@@ -42,7 +42,10 @@ interface OtlpResponse {
   readonly body: Buffer
 }
 
-/** Reads the plan's files, but connects only with the first lines. @throws `invalid-log-option` */
+/**
+ * Reads the header and TLS files now, but does not connect until the first batch is sent.
+ * @throws `invalid-log-option`
+ */
 export async function openOtlp(plan: OtlpPlan, deps: OtlpDeps): Promise<BatchSink> {
   // Called only to fail early on unreadable or invalid headers.
   headersOf(plan, deps)

@@ -7,7 +7,7 @@ export interface RetryPace {
   readonly growth: number
   /** After this many attempts, every delay is the maximum. Retries never end, since the log file keeps the output. */
   readonly triesMax: number
-  /** Takes up to half off each delay. */
+  /** If set, each delay before `triesMax` is shortened at random, by up to half. */
   readonly jitter?: Random
 }
 

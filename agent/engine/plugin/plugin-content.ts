@@ -81,7 +81,7 @@ export class PluginContent {
     await trees.remove(work)
   }
 
-  /** Copies an overlay of the layers, which applies their deletions. */
+  /** Flattens the layers into the root file system by copying from an overlay mount, which applies their whiteouts. */
   async #flatten(layers: readonly string[], folder: string, { trees, kernel }: ContentTools): Promise<void> {
     const [upper, work, target] = [join(folder, 'upper'), join(folder, 'work'), join(folder, 'merged')]
     for (const path of [upper, work, target]) await mkdir(path)

@@ -42,7 +42,8 @@ export function pluginSpec(record: PluginRecord, paths: PluginPaths, kernel: Ker
       .filter(path => existsSync(path))
       .map(path => bind(path, path, 'ro')),
   ]
-  // The host's /dev has its own terminals and queues, and the runtime must not create nodes in it.
+  // A plugin that mounts the host's /dev gets no default mounts below it and no device nodes: /dev/pts and /dev/mqueue
+  // are there already, and the runtime must not create nodes on the host.
   const mountsOverDev = mounts.some(({ destination }) => destination === '/dev')
   const devices = settings.Devices.flatMap(({ Path }) => (Path === null ? [] : devicesAt(Path, Path, 'rwm')))
   const spec = buildSpec({

@@ -27,7 +27,10 @@ export const START_TIMEOUT_MS = 30_000
 const RESTART_MS_MIN = 100
 /** The longest restart delay. A plugin that has run this long also resets its backoff. */
 const RESTART_MS_MAX = 10_000
-/** A pause up to this long after a crash counts as part of the start, so requests wait instead of failing. */
+/**
+ * After a crash, started() also waits through a restart delay up to this long, so that requests to the plugin wait
+ * instead of failing.
+ */
 const AWAITED_PAUSE_MS_MAX = 1_000
 
 /** Keeps enabled plugins running. Dispose leaves them running for the next daemon. */

@@ -29,7 +29,8 @@ export class IncomingLayer implements AsyncDisposable {
     this.#diffId = diffId
     this.#layer = layer
     this.#deps = deps
-    // An uncompressed layer has no other digest to preserve, and its tar need not be kept whole.
+    // Only a compressed blob is stored, to preserve its digest. An uncompressed layer's digest is its diff id, so its
+    // tar need not be kept whole.
     this.#blob =
       layer.digest === diffId ? undefined : { digest: layer.digest, sizeBytes: layer.size, repositories: [repository] }
     this.#file = new GrowingFile(() => deps.downloads.openFile(layer.digest))
@@ -91,7 +92,8 @@ export class IncomingLayer implements AsyncDisposable {
     } catch (error) {
       this.#deps.signal.throwIfAborted()
       if (hasCode(error, 'disk-full')) throw error
-      // Not final: the bytes were unverified, and the size limit was for a partial blob. keep() retries with all of it.
+      // Ignore the error: the bytes were unverified, and the decompression limit was based on a partial download.
+      // keep() unpacks again from the complete blob.
       return undefined
     }
   }

@@ -45,7 +45,9 @@ export class PartialBlob implements AsyncDisposable {
     return this.#hash.digest() === this.#digest
   }
 
-  /** After a failure the file may have more than `length` bytes: open it again. */
+  /**
+   * Appends and hashes the chunks. After a failure `length` may not match the file, so resume with PartialBlob.open().
+   */
   async append(chunks: readonly Buffer[]): Promise<void> {
     const file = await this.#opened()
     const writing = file.writev([...chunks])

@@ -51,7 +51,10 @@ export class Repositories {
     }
   }
 
-  /** Adds a layer to the store, verified by both digests. The caller has pinned it. */
+  /**
+   * Downloads a layer into the store, and verifies its blob digest and diff id. The caller must have pinned the layer
+   * against deletion.
+   */
   pullLayer(
     reference: ImageReference,
     auth: string | undefined,

@@ -15,7 +15,10 @@ const INSTRUCTION_BYTES = 8
 const BRANCH_MAX = 0xff
 const NUMBER_MAX = 0xffffffff
 
-/** All system calls from `start` to the next range continue at one instruction. */
+/**
+ * System call numbers from `start` up to the next range's. The original filter sends them all to instruction `at`, or
+ * to an identical return.
+ */
 interface Range {
   readonly start: number
   readonly at: number
@@ -166,7 +169,8 @@ class FilterWriter {
   }
 
   branch(code: number, k: number, yes: number, no: number): number {
-    // The second jump may move the first target one further away.
+    // A target out of range is reached through an added jump. Leave room for the one for `no`, which would move `yes`
+    // one instruction further away.
     const [jt, jf] = [this.#withinBranchRange(yes, 1), this.#withinBranchRange(no, 0)]
     const length = this.#reversed.length
     return this.#add({ code, jt: length - jt, jf: length - jf, k })

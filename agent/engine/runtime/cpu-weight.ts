@@ -6,7 +6,10 @@ export type CpuWeight = (shares: number) => number
 /** First versions that convert the default of 1024 shares to the default weight of 100. */
 const LOGARITHMIC_SINCE: Readonly<Record<'crun' | 'runc', string>> = { crun: '1.23', runc: '1.3.2' }
 
-/** The conversion of an installed runtime, by its version. An update must set the same weight as the start. */
+/**
+ * The conversion that this runtime version uses. `docker update` must turn shares into the same weight as the runtime
+ * does when it starts a container.
+ */
 export function cpuWeightOf(name: 'crun' | 'runc', version: string): CpuWeight {
   return isAtLeast(version, LOGARITHMIC_SINCE[name]) ? logarithmicWeight : linearWeight
 }

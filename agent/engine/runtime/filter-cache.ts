@@ -3,7 +3,7 @@ import type { Clock } from '../../../src/base/clock.ts'
 import { sha256Hex } from '../../../src/system/sha256.ts'
 import { compactFilter } from './compact-filter.ts'
 
-/** Limit for waiting until another start has compiled the filter. */
+/** How long a container start waits for a concurrent one to compile the same seccomp filter. */
 const COMPILE_WAIT_MS = 1_000
 
 /** Seccomp filters that the runtime compiled, by their rules. Compiling takes half of crun's time (D-213). */

@@ -16,8 +16,8 @@ export const MEMORY_FILES = {
 type MemoryKernel = Pick<Kernel, 'cgroups' | 'host'>
 
 /**
- * The memory that a cgroup may use now: its current usage plus what is available, minus a reserve. The limits of its
- * ancestor cgroups are treated like the host's total memory.
+ * The memory that a cgroup may use now: its unreclaimable usage plus the available memory beyond a reserve. That spare
+ * memory is computed for the host and for each ancestor cgroup with a limit, and the smallest counts.
  * @param reservedBytes undefined for the default
  */
 export function memoryBudget(kernel: MemoryKernel, cgroup: string, reservedBytes: number | undefined): number {

@@ -26,7 +26,8 @@ export class MountStubs {
   }
 
   /**
-   * Creates the parent directories that may outlive the step, because crun would set their sticky bit.
+   * Creates /dev and the mount points' missing parent directories before crun does: it would set their sticky bit, and
+   * they may outlive the build step.
    * @param owner the host ids of the step's root user
    */
   makeParents(owner: Owner | undefined): void {

@@ -210,7 +210,7 @@ function ociMounts(
         options: ['nosuid', ...access, ...size, `mode=${(modeAt(rootfs, destination) ?? 0o1777).toString(8)}`],
       }
     }
-    // crun remounts binds with the given options only (D-343).
+    // Repeat the source mount's flags, such as nosuid: crun remounts a bind mount with the given options only (D-343).
     const options = ['bind', 'private', ...new Set([...kernel.restrictions(source), ...access])]
     return { destination, type: 'bind', source, options }
   })

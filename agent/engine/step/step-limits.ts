@@ -43,7 +43,7 @@ const PROCESSES_MAX = 32_768
 const OOM_SCORE = 1000
 /** How often the memory limit is adjusted to what the rest of the host uses. */
 const ADJUST_INTERVAL_MS = 500
-/** The cgroup stays for this many rounds without a step, since the next step of a build comes soon. */
+/** The shared cgroup is kept for this many ADJUST_INTERVAL_MS without a step, since a build's next step comes soon. */
 const IDLE_ROUNDS_MAX = 4
 const CONTROLLERS = ['memory', 'cpu', 'pids'] as const
 

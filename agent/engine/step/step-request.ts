@@ -17,7 +17,10 @@ export interface StepRequest {
 export interface StepMount {
   /** Absolute. */
   readonly target: string
-  /** Path on this host, with the owners that the command sees; undefined for a new tmpfs. */
+  /**
+   * The host path to bind. Its files must already have the owners that the command should see. Undefined for a new
+   * tmpfs.
+   */
   readonly source: string | undefined
   readonly readOnly: boolean
   /** The size of a tmpfs. Defaults to half of the host's memory. */

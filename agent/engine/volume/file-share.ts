@@ -79,8 +79,8 @@ async function lookUp(share: FileShare, names: ServerNames, clock: Clock): Promi
 type Lookup = (name: string) => Promise<readonly LookupAddress[]>
 
 /**
- * Resolves names of file servers with the host's resolver. Volumes of one server share a query, and a query that hangs
- * does not queue those for other servers. libuv gives lookups at most half of its threads.
+ * Resolves names of file servers with the host's resolver. Concurrent lookups of one name share a query, so that a name
+ * that hangs cannot block the others: libuv gives lookups at most half of its threads.
  */
 export class ServerNames {
   readonly #lookup: Lookup

@@ -7,7 +7,10 @@ import type { VolumeRecord, VolumeRecords } from './volume-records.ts'
 
 /** A marker file next to the data of a volume that a service has used. It stays when the host leaves the cluster. */
 export const MARK_FILE = 'owner.json'
-/** Label of a volume with data that was replaced or removed: the time of its deletion, or `never`. */
+/**
+ * Label of a volume that holds another volume's replaced or removed data. Its value is when it will be deleted, or
+ * `never`.
+ */
 export const EXPIRES_LABEL = 'shoal.set-aside.expires'
 const KEPT_MS = 7 * 24 * 3_600_000
 /** Leaves room for a suffix in a file name. */

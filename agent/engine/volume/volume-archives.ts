@@ -30,7 +30,7 @@ interface OpenVolume extends AsyncDisposable {
 /** Copies files into and out of volumes without a container. Symbolic links in a volume cannot lead out of it. */
 export class VolumeArchives {
   readonly #deps: Deps
-  /** Numbers the names, such as "archive-1", under which operations hold a volume in place of a container id. */
+  /** Counter for ids such as "archive-1", which an operation uses in place of a container id to hold a volume. */
   #lastUserNumber = 0
 
   constructor(deps: Deps) {

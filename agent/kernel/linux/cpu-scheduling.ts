@@ -24,7 +24,7 @@ export function raisePriority(pid: number): void {
     const group = `/proc/${pid}/autogroup`
     if (/ nice 0$/.test(readFileSync(group, 'utf8').trim())) writeFileSync(group, String(NICE))
   } catch {
-    // The process has ended, this one lacks CAP_SYS_NICE, or the kernel has no autogroups.
+    // Best effort: the target has exited, the calling process lacks CAP_SYS_NICE, or the kernel has no autogroups.
   }
 }
 

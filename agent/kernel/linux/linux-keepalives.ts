@@ -32,7 +32,7 @@ export function sendKeepalives(
       libc.setsockopt(fd, SOL_SOCKET, SO_MARK, u32(mark), 4)
       for (const connection of connections) {
         const client = Buffer.concat([Buffer.of(AF_INET, 0, 0, 0), ipBytes(connection.client), Buffer.alloc(8)])
-        // Without a route to the client no answer is needed.
+        // Skip a client to which there is no route.
         if (libc.connect(fd, client, client.length) !== 0) continue
         for (const sequence of SEQUENCES) {
           const packet = keepalive(connection, sequence)

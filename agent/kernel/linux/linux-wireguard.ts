@@ -26,8 +26,8 @@ const NETLINK_GENERIC = 16
 /** Exists once the module is loaded. */
 const MODULE_PATH = '/sys/module/wireguard'
 /**
- * Test device that shows whether the kernel supports WireGuard. It has the common prefix of links, so that one left by
- * a crash is removed.
+ * Test device that shows whether the kernel supports WireGuard. Its name has the prefix of Shoal's interfaces, so that
+ * the cleanup of leftovers removes it after a crash.
  */
 const PROBE = 'shvwgprobe'
 

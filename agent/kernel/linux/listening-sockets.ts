@@ -6,7 +6,7 @@ const IS_LISTENING = '00010000'
 
 /**
  * Finds this process's listening descriptor of a Unix socket.
- * @param older listening descriptors of earlier sockets at the same path
+ * @param older descriptors to skip: those of earlier sockets at the same path
  */
 export function listenerAt(path: string, older: readonly number[] = []): number | undefined {
   return descriptorsOf('self', listeningInodesAt(path)).find(fd => !older.includes(fd))

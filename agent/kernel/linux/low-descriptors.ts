@@ -18,7 +18,10 @@ export class LowDescriptors {
     return this.#spares.length < SPARES
   }
 
-  /** Frees the spares. Open the descriptor and call refill() in the same turn, before a connection takes one. */
+  /**
+   * Closes the spares. Let the library open its descriptor and call refill() in the same event loop tick, before a new
+   * connection takes a freed number.
+   */
   release(): void {
     for (const fd of this.#spares.splice(0)) closeSync(fd)
   }

@@ -106,7 +106,7 @@ function describe(body: Buffer): readonly DescribedSet[] {
   })
 }
 
-/** Entries of a byte each for type and length, and the value. */
+/** Parses type-length-value entries, in which type and length have one byte each. */
 function parseUserData(bytes: Buffer = Buffer.alloc(0)): ReadonlyMap<number, Buffer> {
   const entries = new Map<number, Buffer>()
   for (let at = 0; at + 2 <= bytes.length; at += 2 + bytes.readUInt8(at + 1))

@@ -17,8 +17,8 @@ interface RestrictedPort {
 const ALWAYS_ACCEPTED = ['iifname "lo" accept', 'ct direction reply accept']
 
 /**
- * Commands that replace the part of the host's tables which depends on the sender: the sources of published ports, the
- * cluster's own ports, relayed clients and links. It is small and changes rarely, so it is always written whole.
+ * nftables commands that replace the host's filters by source address: for published ports, the cluster's own ports,
+ * IPv6 clients of the userland proxy, and `--link`. They are few and change rarely, so all are rewritten each time.
  */
 export function accessRules(rules: HostRules, families: readonly Family[]): string {
   const proxies = rules.ingress.flatMap(({ isProxy, address }) => (isProxy === true ? address : []))
@@ -76,8 +76,8 @@ export function changeAccessRules(from: string, to: string): string {
 }
 
 /**
- * The ports whose IPv6 clients would bypass the user's rules in DOCKER-USER (D-941): the daemon relays them, or the
- * rules are only for IPv4. Ports that name their sources stay open.
+ * The published ports to close to IPv6 clients, who would bypass the user's rules in DOCKER-USER (D-941): they go
+ * through the userland proxy, or the rules are only for IPv4. Ports with their own list of allowed sources stay open.
  */
 export function bypassingPorts({ ingress, ports, userFamilies = [] }: HostRules): readonly string[] {
   if (userFamilies.length === 0) return []

@@ -68,7 +68,10 @@ export class DockerUserChain {
     this.#failures = failures
   }
 
-  /** Deletes the table if it has nothing but what connect() made. The user's rules stay in effect. */
+  /**
+   * Deletes iptables' filter table if it holds only what connect() made. Otherwise changes nothing, so the user's rules
+   * stay in effect.
+   */
   async disconnect(chains: readonly NftChain[]): Promise<void> {
     for (const family of this.#families) {
       const all = chains.filter(chain => isInFilter(chain, family))

@@ -25,7 +25,9 @@ export interface ForwardChain {
   readonly name: string
   /** Packets that match no rule are dropped, by the chain's policy or by an unconditional rule. */
   readonly isDropping: boolean
-  /** Handle of the unconditional rule that decides the fate of such packets; absent if the policy decides. */
+  /**
+   * Handle of the unconditional rule that accepts or drops otherwise unmatched packets; absent if the policy decides.
+   */
   readonly dropsBy?: number
   /** Handles of rules that jump to OWN_CHAIN. */
   readonly ownRules: readonly number[]

@@ -49,7 +49,8 @@ export class HostForwarding {
   }
 
   /**
-   * Records the other bridges before forwarding is enabled. Call it before writing the rules, and turnOn() after.
+   * If forwarding is off, records that the daemon is about to enable it, and which foreign bridges are idle. Call it
+   * before writing the firewall rules, and turnOn() after.
    * @param wasOn forwarding was on until just now, so other engines may be using their bridges
    * @returns whether closedWith() has changed
    */

@@ -48,7 +48,10 @@ export function dropsForwarded({ rules, forward }: LegacyFilter, bridge: string)
   ].some(packet => evaluateChain(rules, forward, packet, 0) === 'drop')
 }
 
-/** Interface names; undefined: any interface except the engine's bridges. */
+/**
+ * A simulated packet's input and output interfaces. Undefined stands for some interface other than the engine's
+ * bridges, and matches only rules that apply to every interface.
+ */
 interface Packet {
   readonly from: string | undefined
   readonly to: string | undefined

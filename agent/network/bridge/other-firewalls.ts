@@ -30,7 +30,7 @@ export class OtherFirewalls {
   /** Tables that need OWN_CHAIN but could not be changed. */
   #blockingTables: readonly ForwardTable[] = []
   readonly #zone: FirewalldZone
-  /** firewalld owns its table, and has the bridges in a zone. */
+  /** Whether the bridges are accepted through a firewalld zone, because only firewalld may change its table. */
   #isZoned = false
   #bridges: readonly string[] = []
 
@@ -99,7 +99,7 @@ export class OtherFirewalls {
     )
   }
 
-  /** Removes all other bridges. Returns the same as add(). */
+  /** Rewrites OWN_CHAIN to accept only these bridges. Returns the same as add(). */
   async keep(bridges: readonly string[]): Promise<boolean> {
     if (this.#isZoned) return false
     return (

@@ -90,7 +90,7 @@ export class ContainerResolvers implements AsyncDisposable {
     return this.#hasExternalAccess(container.id) ? this.#deps.hostResolver().upstreams.map(server => ({ server })) : []
   }
 
-  /** Containers on internal networks only must not reach external DNS either, as in dockerd since 26.0. */
+  /** A container that has only internal networks must not reach external DNS either, as in dockerd since 26.0. */
   #hasExternalAccess(containerId: string): boolean {
     const endpoints = this.#deps.sandboxes.get(containerId)?.endpoints ?? []
     return endpoints.some(({ networkId }) => !this.#deps.isInternal(networkId))

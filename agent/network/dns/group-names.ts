@@ -41,10 +41,10 @@ export class GroupNames {
   }
 
   /**
-   * Addresses that a name has for a client because of its group; undefined if the group makes no difference. A service
-   * of the client's own group hides all others. An alias in the group is shared with equal aliases of other groups, but
-   * not with services that have it as their name. A client of a removed service may still run: it never gets another
-   * group's service in place of its own.
+   * Resolves a name for a client in a group; undefined if the group makes no difference. If the name is the short name
+   * of a service in that group, only that group's services count. If it is an alias there, other groups' aliases count
+   * too, but their services with that short name do not. Those are also hidden from a still-running task of a removed
+   * service.
    * @param withoutGroup addresses that the name has without a group
    */
   own(client: OverlayService, name: string, withoutGroup: readonly string[]): readonly string[] | undefined {

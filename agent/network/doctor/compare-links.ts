@@ -10,8 +10,8 @@ export interface LinkState {
 }
 
 /**
- * Finds the operations whose results a namespace lacks. Neighbours are read only if needed: a sandbox has some for
- * every task.
+ * Finds the link operations whose results are missing from a namespace. Neighbour entries are read only if needed,
+ * since an overlay's namespace has some for every task.
  */
 export function linkDifferences(
   { links }: Pick<NetworkKernel, 'links'>,

@@ -14,8 +14,8 @@ type Verdict = 'accepted' | 'dropped' | 'undecided'
 type MatchResult = boolean | undefined
 
 /**
- * Chains of other firewalls that drop new connections. Pure. For rules that match the sender, a drop counts if the rule
- * names the port, and an accept always counts.
+ * Chains of other firewalls that drop new connections. Pure. If a rule has a condition that cannot be evaluated, such
+ * as the source address, an accept is assumed to match, and a drop only if the rule names the port.
  * @param ruleset complete ruleset of a namespace
  */
 export function findDrops(ruleset: readonly NftObject[], packets: readonly Packet[]): readonly FirewallDrop[] {

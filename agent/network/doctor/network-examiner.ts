@@ -200,7 +200,10 @@ export class NetworkExaminer {
     return closed.flat().map(each => ({ ...each, IsHostUp: up.has(hostOf(each)) }))
   }
 
-  /** Lists other firewalls' chains that drop the cluster's traffic; needed only if packets are lost. */
+  /**
+   * Lists other firewalls' chains that drop the cluster's traffic. Best effort, since they only serve to explain lost
+   * packets.
+   */
   async #findDrops(): Promise<readonly FirewallDrop[]> {
     const { kernel, overlays, logger } = this.#deps
     const tunnelPorts = new Set(

@@ -28,7 +28,7 @@ export function linkFaults(table: OverlayTable, differences: readonly LinkDiffer
     const what = operation.name === SANDBOX_BRIDGE ? 'bridge of its containers' : 'tunnel to other nodes'
     return [`the ${what} (${operation.name}) is ${found}`]
   })
-  // Forwarding entries disappear with their link.
+  // If an interface is broken, report only that: forwarding entries disappear with their interface.
   if (broken.length > 0)
     return [
       {

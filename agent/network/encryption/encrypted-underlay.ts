@@ -131,7 +131,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
 
   /**
    * Updates keys, devices, peers and routes from the tables and the last handshakes.
-   * @returns whether no key rotation is in progress
+   * @returns whether traffic to every reachable peer uses the newest key
    */
   async #reconcile(): Promise<boolean> {
     const { address, peers, renewBeforeMs } = this.#wanted()

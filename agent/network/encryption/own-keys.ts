@@ -4,7 +4,10 @@ import type { Random } from '../../../src/base/random.ts'
 
 /** Key lifetime, the same as for Docker's encrypted overlays. */
 export const KEY_LIFE_MS = 12 * 3_600_000
-/** Port below VXLAN's. Two key generations need two ports; if they are taken, the next lower ones are used. */
+/**
+ * WireGuard's UDP ports count down from just below VXLAN's 4789. Each of two key generations needs its own; if one is
+ * taken, the next lower is used.
+ */
 const PORT_MAX = 4788
 const PORT_MIN = 4780
 /** The ports of both generations, unless other programs have them. */

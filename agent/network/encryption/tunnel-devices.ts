@@ -26,7 +26,8 @@ export class TunnelDevices {
   }
 
   nameOf({ generation }: OwnKey): string {
-    // After days offline a host has two distant generations. Interface names have at most 15 characters.
+    // Three digits of the generation fit the 15-character limit of interface names, and distinguish a host's two keys
+    // even if they are many generations apart after days offline.
     return `${this.#prefix}${generation % 1000}`
   }
 
@@ -114,7 +115,10 @@ export class TunnelDevices {
     this.#kernel.netns.remove(this.#netns)
   }
 
-  /** Keeps the endpoint that WireGuard learned from a peer's packets, unless the peer's configured endpoint changed. */
+  /**
+   * The peers to remove, add or update. Unchanged peers are left out, so that they keep the endpoint that WireGuard
+   * learned from their packets.
+   */
   #peerChanges(
     name: string,
     existing: ReadonlyMap<string, number>,

@@ -10,8 +10,8 @@ interface Network {
 }
 
 /**
- * Removes stopped tasks of this host from the managers' tables until the managers do so themselves. Load balancing on
- * this host then skips them even while no manager is reachable (D-931).
+ * Filters this host's stopped tasks out of its copy of each network table, until the managers send one without them.
+ * Load balancing on this host then skips them even while no manager is reachable (D-931).
  */
 export class EndedTasks {
   readonly #networks = new Map<string, Network>()

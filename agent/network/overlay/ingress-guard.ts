@@ -49,7 +49,7 @@ export function guardedSets(table: OverlayTable, family: Family): ReadonlyMap<st
       'host_addresses',
       (viewOf(table, family)?.nodes ?? []).map(({ address }) => withoutMask(address)).filter(ip => ip !== ''),
     ],
-    // Managers of 0.1.0 do not say which host this is.
+    // Only this host's tasks, or all tasks if the managers run 0.1.0 and send no `nodeDataAddress`.
     ['task_macs', macs(endpoints.filter(({ dataAddress }) => dataAddress === (nodeDataAddress ?? dataAddress)))],
   ])
 }

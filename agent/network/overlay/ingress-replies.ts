@@ -75,7 +75,7 @@ export class IngressReplies {
     if (this.#paths(before).length > 0 && this.#paths(after).length === 0) await this.#replies.close(before.netnsPath)
   }
 
-  /** The namespace is about to be removed, with all its rules. */
+  /** Forgets a container without deleting its rules, which are about to go with its namespace. */
   forget(record: SandboxRecord): void {
     this.#replies.forget(record.netnsPath)
   }

@@ -37,7 +37,10 @@ export class LostHosts implements AsyncDisposable {
     this.#group = new TaskGroup(options.logger)
   }
 
-  /** Starts probing if the table has endpoints on lost hosts. Call it with each new table. */
+  /**
+   * Starts probing if the table has endpoints on hosts that have lost contact with the managers. Call it with each new
+   * table.
+   */
   look({ networkId, endpoints }: OverlayTable): void {
     if (this.#watched.has(networkId) || !endpoints.some(endpoint => endpoint.lost === true)) return
     this.#watched.add(networkId)

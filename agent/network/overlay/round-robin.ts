@@ -39,8 +39,8 @@ export function groupedRoundRobin(chain: string, backends: readonly string[], po
 }
 
 /**
- * The rule after a map, for connections that start during an update: the old map may be gone already, and about one in
- * ten thousand would be refused.
+ * A fallback to the first backend, placed after a map lookup. While the rules are being replaced the old map may be
+ * gone already, and without this rule about one new connection in ten thousand would be refused.
  */
 export function lastResort(backends: readonly string[], port: string): string {
   return `dnat to ${backends[0] ?? ''}${port}`

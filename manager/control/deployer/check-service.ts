@@ -67,7 +67,8 @@ function networkFaults(ownership: Ownership, { spec, before }: ServiceChange): r
     const shown = `the network ${network?.spec?.annotations?.name ?? target}`
     if (target === 'none' || ownership.isOwn(network)) return []
     if (network === undefined) return `${shown} needs an admin`
-    // The labels of a network cannot be changed, so an admin needs another way to share one that is in use.
+    // A service may stay on a network that it already uses. Network labels are immutable, so an admin shares an
+    // existing network by attaching the service once.
     if (!ownership.mayUse(network) && !attachmentsOf(before).some(other => other.target === target))
       return (
         `${shown} is not this stack's; an admin can deploy the service once, ` +

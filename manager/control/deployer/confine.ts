@@ -42,9 +42,11 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: ChangeReque
   const scope = deployer.stacks
   const written = new Map<string, Written>()
   const onWrite = (kind: ObjectKind, id: string): void => {
-    // Replacing a failed version marks the revisions that have it. No request writes a stack's record otherwise.
+    // A stack object needs only the scope check: it is written here only to mark the revisions that contain a failed
+    // service version when that version is replaced.
     if (kind === 'stack') return checkInScope(scope, id)
-    // Only the hooks of features write resources here, about objects that are checked themselves.
+    // `resource` objects need no check: only features' admission hooks write them here, about objects that are checked
+    // themselves.
     if (kind === 'resource') return
     if (!(kind in FIELDS)) throw outOfScope(`a deployer cannot change a ${kind}`)
     const before = tx.get(kind as Kind, id)
@@ -122,7 +124,8 @@ function isOnlyScaled(before: Service | undefined, after: Service): boolean {
 }
 
 /**
- * Refuses a new stack `shop_eu` while `shop` has a deployer: that deployer may have made the volume `shop_eu_data`.
+ * Refuses a new stack whose name extends that of a deployer's stack, unless the deployer has both. For example, the
+ * deployer of `shop` may already have created `shop_eu_data`, a volume name of the stack `shop_eu`.
  * @throws ShoalError `name-conflict`
  */
 function refuseExtendedName(tx: StoreTx, spec: ServiceSpec | undefined): void {

@@ -37,7 +37,8 @@ const SERVICE_LABELS = [
   'shoal\\.backup\\.(check|test)',
   'shoal\\.(http|update|cronjob)(\\..*)?',
   'swarm\\.cronjob\\..*',
-  // Not `prometheus`, which the leader would fetch from its host's network.
+  // The autoscaler's `prometheus` label is not allowed, because the leader would query that URL from its host's
+  // network.
   'swarm\\.autoscaler(\\.(minimum|maximum|min|max|cpu|memory|period|up-cooldown|down-cooldown))?',
   'traefik\\.(enable|(http|docker|swarm)\\..*)',
 ].join('|')

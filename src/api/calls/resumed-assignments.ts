@@ -25,7 +25,10 @@ const MEMOIZED_DIGESTS = {
   services: memoize((services: NetworkTable['services']) => digest(encode('NetworkTable', { services }))),
 }
 
-/** A network's digest covers only its lists. The rest is always sent, because each leader has its own revisions. */
+/**
+ * An assignment's digest. For a network table it covers only the id, nodes, endpoints and services. The rest is always
+ * sent, because each leader numbers table revisions itself.
+ */
 export function assignmentDigest({ task, secret, config, network }: Assignment): string {
   if (task !== undefined) return taskDigest(task)
   if (secret !== undefined) return MEMOIZED_DIGESTS.secret(secret)

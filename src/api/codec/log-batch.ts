@@ -30,14 +30,14 @@ const LINE = {
 }
 const STREAMS = { unknown: 0, stdout: 1, stderr: 2 } as const
 
-/** Logs/Subscribe with undecoded responses, for readLogBatch(): an object for each line costs more than the line. */
+/** Logs/Subscribe with undecoded responses, for readLogBatch(), which avoids the cost of an object for each line. */
 export const SUBSCRIBE_LOGS_UNREAD: RpcMethod<SubscribeLogsRequest, Uint8Array> = {
   ...LOGS_RPC.subscribe,
   encodeResponse: bytes => bytes,
   decodeResponse: bytes => bytes,
 }
 
-/** LogBroker/PublishLogs with undecoded requests, from encodePublishedLogs() for passOnLogs(). */
+/** LogBroker/PublishLogs with requests as raw bytes: encodePublishedLogs() writes them, and passOnLogs() reads them. */
 export const PUBLISH_LOGS_UNREAD: RpcMethod<Uint8Array, PublishLogsResponse> = {
   ...LOG_BROKER_RPC.publishLogs,
   encodeRequest: bytes => bytes,

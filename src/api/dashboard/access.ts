@@ -43,7 +43,10 @@ export interface AuditEntry {
   /** Name of the session or the certificate; for the Unix socket, what is known of the caller. */
   readonly Who: string
   readonly Role: ApiRole
-  /** `dashboard` (an invitation), `tcp` or `socket`; through `shoal dashboard`, such as `socket+dashboard`. */
+  /**
+   * How the request arrived: `dashboard` (by invitation), `tcp` or `socket`. Requests through the command `shoal
+   * dashboard` get a suffix, as in `socket+dashboard`.
+   */
   readonly Via: string
   /** Such as `service scale`, `stack deploy`, `task terminal`. */
   readonly Action: string

@@ -86,8 +86,8 @@ export function resourceEvents(
   { action, object }: Change<Network | Secret | Config>,
   atMs: number,
 ): readonly EventRow[] {
-  // The only update that counts is the one that turns an object into an earlier version, because networks are updated
-  // for each allocated address. Creating or removing an earlier version is no event.
+  // Report an update only when a secret or config is superseded by a new version: networks are updated for each
+  // allocated address. Creating or removing a superseded version is no event.
   const isEarlierVersion = 'earlierVersionOf' in object && object.earlierVersionOf !== ''
   if (action === 'update' ? !isEarlierVersion : isEarlierVersion) return []
   const name = isEarlierVersion ? object.earlierVersionOf : (object.spec?.annotations?.name ?? '')

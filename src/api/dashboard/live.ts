@@ -1,4 +1,4 @@
-/** Messages of the WebSocket `GET /shoal/live`, in JSON. Nothing in them is hidden from the role `viewer`. */
+/** JSON messages of the WebSocket `GET /shoal/live`. They contain only what the role `viewer` may see. */
 import type { DiskState } from '../swarm/node-disk.ts'
 import type { RollbackTarget } from './actions.ts'
 import type { LoadRange } from './load-ranges.ts'
@@ -98,7 +98,7 @@ export interface ServiceRow {
   readonly rollback?: {
     readonly to: RollbackTarget
     readonly image: string
-    /** What the rollback would change, without hidden values. Absent if the manager is too old to say. */
+    /** What the rollback would change, without values that viewers may not see. Absent from older managers. */
     readonly changes?: readonly string[]
   }
   /** Absent if the service was never updated. */

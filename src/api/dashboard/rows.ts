@@ -104,7 +104,10 @@ function mayShareDataUnsafely(spec: ServiceSpec | undefined): boolean {
   return isShared && !allowsSeveralWriters(spec?.annotations?.labels)
 }
 
-/** After a good update there is no last good spec to return to, but the previous one will do unless it failed. */
+/**
+ * The rollback to offer: to the last good spec, or else to the previous spec unless that failed. After a successful
+ * update there is no last good spec to return to.
+ */
 function rollbackOf(service: Service): Pick<ServiceRow, 'rollback'> {
   const lastGood = withLastGoodSpec(service)?.spec
   const target = lastGood ?? (service.previousSpecFailed === true ? undefined : service.previousSpec)

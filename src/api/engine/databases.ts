@@ -16,7 +16,7 @@ interface Product {
   readonly server: RegExp
   /** The default data folders of its usual images. */
   readonly folders: readonly string[]
-  /** Mount targets that other programs do not use. */
+  /** Mount targets that identify this product, because other programs do not use them. */
   readonly ownTarget?: RegExp
   /** Captures the data folder from an option or a variable. */
   readonly folderSetting?: RegExp
@@ -107,7 +107,7 @@ export interface Workload<M extends WritableMount> {
   readonly env: readonly string[]
   readonly hostname: string
   readonly mounts: readonly M[]
-  /** For a template: the server that a node has recognised in one of its containers. */
+  /** For a template: the product name, such as "PostgreSQL", that a node has recognised in one of its containers. */
   readonly reported?: string | undefined
 }
 
@@ -130,7 +130,8 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   const programs = entrypoint.length === 0 && args[0]?.startsWith('-') ? [] : programsIn(command)
   const byCommand = PRODUCTS.find(({ name, server }) => name === reported || programs.some(each => server.test(each)))
   const byImage = productOfImage(image)
-  // A template's variables are the user's, and a shared env_file gives REDIS_VERSION to every service.
+  // Trust `imageVariable` only with the official entrypoint. A template has only the user's variables, and a shared
+  // env_file may give REDIS_VERSION to every service.
   const hasOfficialEntrypoint = /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
   const byBaseImage = PRODUCTS.find(each => hasOfficialEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
   const product =

@@ -15,7 +15,7 @@ export interface ExaminedNetwork {
   readonly Nodes?: readonly string[]
   /** Addresses of tasks to probe. */
   readonly Tasks?: readonly string[]
-  /** The store's services at `Version`, for comparison; absent: no comparison. */
+  /** The network's services in the store at `Version`, which the node compares with its own. Absent: no comparison. */
   readonly Services?: readonly ExaminedService[]
   readonly Version?: number
 }

@@ -31,7 +31,7 @@ export interface NodesPlan {
   /** The services with tasks that would have to leave those nodes, and fit on no other. */
   readonly Stranded: readonly {
     readonly Name: string
-    /** One for each such task. */
+    /** The current node of each stranded task. */
     readonly NodeIDs: readonly string[]
     /** The number of the service's tasks that are not stranded. */
     readonly Remaining: number

@@ -7,7 +7,7 @@ type Labels = Readonly<Record<string, string>>
 const PORT_SOURCES_LABEL = 'shoal.ports.allow'
 /** The label for all ports, or for one by its published number: `shoal.ports.5432.allow`. */
 const NAME = /^shoal\.ports\.(?:([1-9]\d{0,4})\.)?allow$/
-/** Includes likely mistakes, such as `shoal.port.allow`, which would leave a port open. */
+/** Matches the port labels and likely misspellings, such as `shoal.port.allow`, which would leave a port open. */
 const NEAR_NAME = /^shoal\.ports?\b/i
 const SOURCES_MAX = 1_000
 

@@ -1,4 +1,4 @@
-/** The jobs of a stack, as clients find them in the API's services. */
+/** Finds a stack's "jobs" for clients: services whose completion others wait for, as opposed to Swarm's job mode. */
 import type { Service, Task } from './swarm-json.ts'
 import { readDependsOnLabel } from '../swarm/labels/depends-on.ts'
 import { orReason } from '../swarm/labels/label-values.ts'
@@ -10,8 +10,8 @@ export function jobsAmong(services: readonly Service[]): ReadonlySet<string | un
 }
 
 /**
- * The jobs of `shoal up` that are named, or whose failure blocks a named service. As in manager/start-order, a failed
- * optional job blocks nothing, but the jobs that an optional dependency itself requires still do.
+ * The jobs of `shoal up` that are in `names`, or whose failure blocks a service in `names`. As in manager/start-order,
+ * a failed optional job blocks nothing, but the jobs that an optional dependency itself requires still do.
  */
 export function jobsRequiredBy(services: readonly Service[], names: readonly string[]): readonly Service[] {
   const byName = new Map(services.map(service => [service.Spec?.Name, service]))

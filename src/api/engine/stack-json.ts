@@ -88,7 +88,7 @@ export interface RolloutAnswer {
 
 /** Body of POST /shoal/stacks/{name}/rollback. */
 export interface StackRollbackRequest {
-  /** Absent: the previous revision. */
+  /** The revision to restore. Absent: the newest good revision before the latest deployment. */
   readonly Revision?: number
   readonly PlanID?: string
   /** The last deployment has failed: the rollback is reported as a trouble. */
@@ -135,7 +135,7 @@ export interface StackPlan {
   readonly NewVolumes?: readonly NewVolume[]
   /** A client is watching a rollout of this stack. */
   readonly Watched?: boolean
-  /** Only from /file: keys without effect, and images without a digest. */
+  /** Only from /file: warnings about Compose keys that have no effect, and about images without a digest. */
   readonly Warnings?: readonly string[]
 }
 

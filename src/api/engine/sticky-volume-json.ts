@@ -12,10 +12,10 @@ export interface VolumeCopyJson {
 export interface VolumeTransferJson {
   readonly ID: string
   readonly To: string
-  /** copying: the tasks run. stopping: they are being stopped. finishing: they have stopped. */
+  /** `copying`: the volume's tasks still run. `stopping`: they are being stopped. `finishing`: they have stopped. */
   readonly Phase: 'copying' | 'stopping' | 'finishing'
   readonly StartedAt: string
-  /** Absent until the target has reported. Bytes: in this pass. */
+  /** Absent until the target node has reported. `Bytes` counts only the current copy pass. */
   readonly Progress?: {
     readonly Pass: number
     readonly Bytes: number
@@ -43,7 +43,10 @@ export interface StickyVolumeJson {
   readonly Copying?: VolumeTransferJson
   /** Why the last move failed, leaving the volume on its original node. */
   readonly MoveFailure?: { readonly ID: string; readonly Message: string; readonly Time: string }
-  /** How this epoch began, and what was lost with it. PauseMs: from the stop of the tasks to the switch. */
+  /**
+   * How the data of the current `Epoch` took over, and what was lost then. `PauseMs` is the time from stopping the
+   * tasks to switching to that data.
+   */
   readonly Origin?: { readonly Message: string; readonly Time: string; readonly PauseMs: number }
   /**
    * The last failover, in which the volume continued without its newest data. `CopyTime` is the time of the copy that
@@ -71,7 +74,7 @@ export interface StickyVolumeList {
    * Data that no service uses. `Of` is its original volume. Data that was set aside has `Expires`: a time or `never`.
    */
   readonly Unused?: readonly Readonly<{ Name: string; Of: string; Node: string; Expires?: string }>[]
-  /** Volumes that tasks wait for until a user decides. */
+  /** Volumes whose tasks wait until a user chooses which data to use. */
   readonly Undecided?: readonly { readonly Name: string; readonly Problem: string }[]
 }
 

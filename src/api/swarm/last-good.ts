@@ -10,7 +10,10 @@ import { orReason } from './labels/label-values.ts'
 import { plainTaskSpec } from './plain-task-spec.ts'
 import type { ServiceSpec } from '../generated/specs.ts'
 
-/** Undefined when the present spec has run well. A result without a spec means that no spec ever has. */
+/**
+ * The last good spec before the current one; undefined if the current spec has itself run well. A result without `spec`
+ * means that no spec ever has.
+ */
 export function lastGoodOf(service: Service): LastGood | undefined {
   const { lastGood, updateStatus, previousSpec, previousSpecVersion } = service
   if (lastGood !== undefined) return lastGood

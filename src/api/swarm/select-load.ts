@@ -19,7 +19,7 @@ export interface LoadSeries {
 /** Answer of a node's `GET /shoal/load?history=KEY&range=RANGE`. */
 export interface NodeLoadAnswer {
   readonly latest?: NodeLoad | undefined
-  /** The node's share of each key that it has samples of. */
+  /** By key: the node's own usage, such as that of its tasks of a service. Keys without samples are left out. */
   readonly history: Readonly<Record<string, LoadSeries>>
   /** Absent: one hour, the only range that nodes of 0.1.0 support. */
   readonly range?: KeptRange

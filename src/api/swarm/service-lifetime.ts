@@ -4,7 +4,7 @@ import { isRouted } from './http/read-http-routes.ts'
 import type { Service } from '../generated/objects.ts'
 import { isJobMode, serviceMode } from './task-state.ts'
 
-/** Whether the service's tasks are runs that end: it is a job, or waits for its schedule. */
+/** Whether the service's tasks are meant to exit: it is a job, or is scheduled and does not always restart them. */
 export function hasRuns(service: Service): boolean {
   if (isJobMode(serviceMode(service))) return true
   return service.schedule !== undefined && restartPolicyOf(service.spec?.task?.restart).condition !== 'any'

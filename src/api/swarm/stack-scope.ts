@@ -8,7 +8,7 @@ export const STACK_PATTERN = /^(\*|[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}\*?)$/
 
 /** On a network, secret, config or service: the stacks whose deployers may use it, as patterns with commas. */
 export const SHARED_WITH = 'shoal.shared-with'
-/** On a secret: the stacks whose deployers may name it for their backups. They cannot read it. */
+/** Secret label: the stacks whose deployers may refer to the secret for their backups, without reading it. */
 export const BACKUPS_FOR = 'shoal.backups-for'
 
 export function isInScope(scope: StackScope, stack: string | undefined): boolean {

@@ -13,7 +13,10 @@ export const STACK_IMAGE_LABEL = 'com.docker.stack.image'
  */
 export const COMPOSE_SERVICE_LABEL = 'compose.service'
 
-/** The replica count of a `shoal up` job before a rollback scaled it down. The next deployment restores it. */
+/**
+ * The replica count of a run-to-completion Compose service, such as a migration, before a rollback scaled it to zero.
+ * The next deployment restores it.
+ */
 export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
 /** Marks a service that `shoal compose stop` has scaled down, rather than a rollback. */
 export const STOPPED_LABEL = 'compose.stopped'

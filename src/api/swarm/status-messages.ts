@@ -38,7 +38,10 @@ export function unmetRequirementsOf({ status, waitsFor }: Task): UnmetRequiremen
   return (isCurrent ? status.unmet : undefined) ?? unmetRequirementsIn(status?.err ?? '')
 }
 
-/** The fallback for errors of versions before 0.4.0, and for those about volumes, which quote stored reasons. */
+/**
+ * Parses the error text where `status.unmet` does not apply: for errors of versions before 0.4.0, and for errors about
+ * volumes, which quote stored reasons.
+ */
 function unmetRequirementsIn(error: string): UnmetRequirements {
   return {
     constraints: error.includes('constraints not satisfied'),

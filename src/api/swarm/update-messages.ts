@@ -42,7 +42,7 @@ export function isWaitForMonitor(message: string): boolean {
   return message.startsWith(MONITOR_WAIT)
 }
 
-/** @param blocker the task that holds the update up, and its state as a predicate, such as "is still starting" */
+/** @param blocker the task that holds the update up, and a phrase for its state, such as "is still starting" */
 export function dueToStall(timeout: string, blocker?: { readonly taskId: string; readonly state: string }): string {
   return `due to no progress for ${timeout}${blocker === undefined ? '' : `: task ${blocker.taskId} ${blocker.state}`}`
 }

@@ -24,7 +24,7 @@ export function isMovingForward({ updateStatus, specVersion, restoredSpecVersion
   return updateStatus?.state === 'updating' && restoredSpecVersion !== specVersion
 }
 
-/** Whether the update waits at the pause that its label asks for. Nobody has approved its version then. */
+/** Whether the update is paused by the label `shoal.update.pause-after`, so nobody has approved its version yet. */
 export function awaitsApproval({ updateStatus }: Service): boolean {
   return updateStatus?.state === 'paused' && isPlannedPause(updateStatus.message)
 }

@@ -1,7 +1,10 @@
 import type { Clock, Timer } from '../clock.ts'
 
 const FIRST_STEP_MS = 1_000
-/** Short, because on a slow host each step is one turn of the event loop, and an exchange takes several. */
+/**
+ * Length of each timer step after the first. Short, because a slow host may run only one event loop turn per step, and
+ * a request and its response take several turns.
+ */
 const STEP_MS = 250
 
 /**

@@ -4,7 +4,10 @@ export interface PollOptions {
   readonly clock: Clock
   /** The pause between two calls. */
   readonly intervalMs: number
-  /** Absent: no limit. A call that is under way is not interrupted, and the last one comes after the limit. */
+  /**
+   * No limit if absent. The timeout is only tested after each `check`, so a running one is not interrupted, and the
+   * last one ends past the deadline.
+   */
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
 }

@@ -5,7 +5,7 @@ import { messageOf, ShoalError } from '../errors.ts'
  * A Go regular expression translated for `grep -E` in the C locale. It matches the same lines, if they are valid UTF-8.
  */
 export interface GrepPattern {
-  /** One character for each byte. */
+  /** The pattern as a byte string: each character stands for one byte (Latin-1). */
   readonly source: string
   /** Whether grep needs `-i`, which is faster than a class for each letter. */
   readonly ignoresCase: boolean
@@ -40,7 +40,7 @@ const ANY_MULTIBYTE: readonly (readonly Range[])[] = [
 interface Term {
   /** Can take a quantifier, unless `size` is 0. */
   readonly source: string
-  /** 0 for a term that matches no character. */
+  /** The term's size, as counted against SIZE_MAX; 0 for a zero-width term such as an anchor. */
   readonly size: number
 }
 
@@ -154,8 +154,8 @@ function rangesOf(expression: string): readonly Range[] {
 }
 
 /**
- * Builds a bracket expression without ranges, whose meaning `-i` changes. It has no escapes, so ], ^ and - need special
- * positions.
+ * Builds a bracket expression that lists every character, because `-i` changes the meaning of ranges. Bracket
+ * expressions have no escapes, so ], ^ and - need special positions.
  */
 function asciiClass(codes: readonly number[]): string {
   const all = String.fromCharCode(...codes)

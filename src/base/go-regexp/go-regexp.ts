@@ -52,8 +52,8 @@ function expand(template: string, groups: readonly unknown[], names: ReadonlyMap
 }
 
 /**
- * The texts of a template and the numbers of its groups, -1 for an unknown name. `$1`, `${1}`, `$name` and `${name}`
- * are groups, `$$` is a dollar sign; without braces the longest name counts.
+ * Splits a replacement template into literal strings and group numbers (-1 for an unknown name). `$1`, `${1}`, `$name`
+ * and `${name}` are groups, `$$` is a dollar sign; without braces the name extends as far as possible.
  */
 export function templateParts(template: string, names: ReadonlyMap<string, number>): readonly (string | number)[] {
   return template.split(/(\$(?:\$|\w+|\{\w+\}))/).map((part, at) => {

@@ -5,13 +5,16 @@ import { weightOf, type Value } from './value.ts'
 export class TooCostly extends Error {}
 
 export interface Limits {
-  /** Parsed nodes, plus evaluated ones, each time they run. */
+  /**
+   * Maximum number of steps. Each parsed token is one, and so is each execution of a statement, command or loop
+   * iteration.
+   */
   readonly steps: number
   /** Characters that templates and their functions write or read. */
   readonly characters: number
 }
 const LIMITS: Limits = { steps: 200_000, characters: 16 * 1024 * 1024 }
-/** Nesting limit for included templates, and for conditions in each. */
+/** Limit for the combined nesting depth of included templates, control structures and parentheses during execution. */
 const DEPTH_MAX = 400
 
 /**

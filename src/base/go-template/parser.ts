@@ -110,7 +110,7 @@ class Parser {
     return { kind, pipeline, body: body.statements, otherwise, at }
   }
 
-  /** The rest after {{else. {{else if …}} needs no {{end}} of its own. */
+  /** Parses the else branch, starting after the `else` keyword. {{else if …}} needs no {{end}} of its own. */
   #otherwise(kind: Branch['kind']): readonly Statement[] {
     const word = this.#reader.peekNonSpace()
     if (kind !== 'range' && word.kind === 'keyword' && word.text === kind) {

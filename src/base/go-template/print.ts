@@ -26,7 +26,8 @@ export function showValue(value: Value): string {
 export function printWithFormat(text: string, values: readonly Value[]): string {
   const reader = new FormatReader(text, values)
   const parts: string[] = []
-  // The template's budget sees only the result, and a short format can ask for gigabytes.
+  // Use a separate budget while formatting: the template's is charged only for the finished result, and a short format
+  // can produce gigabytes.
   const budget = new TemplateBudget()
   for (let part = reader.next(); part !== undefined; part = reader.next()) {
     parts.push(typeof part === 'string' ? part : part.before + format(part.value, part.directive))

@@ -39,7 +39,10 @@ export class GoMap {
   get zero(): Value {
     return this.elementType === 'string' ? '' : null
   }
-  /** Looks a field up case-insensitively: Go's ID and APIVersion are Id and ApiVersion in JSON. */
+  /**
+   * Looks up a key. Maps of `interface {}` fall back to a case-insensitive match, because Go's fields ID and APIVersion
+   * are Id and ApiVersion in JSON.
+   */
   field(name: string): Value {
     if (this.entries.has(name) || this.elementType !== ANY) return this.entries.get(name)
     const lower = name.toLowerCase()
@@ -96,7 +99,10 @@ export function valueOfJson(data: unknown): Value {
   )
 }
 
-/** Whether JSON printed all digits of the number: timestamps in nanoseconds exceed 2^53. */
+/**
+ * Whether the number is whole and prints without an exponent. It need not be a safe integer, because timestamps in
+ * nanoseconds exceed 2^53.
+ */
 function printsAsInteger(number: number): boolean {
   return Number.isInteger(number) && Math.abs(number) < 1e21
 }

@@ -32,7 +32,10 @@ export function decodeOrThrow(bytes: Uint8Array): string {
   throw new SyntaxError(`line ${text.line}, column ${text.column}: ${text.message}`)
 }
 
-/** For bytes that are passed on unchanged: what to tell a user who has saved text with Windows PowerShell's `>`. */
+/**
+ * A warning if the file has a UTF-16 byte-order mark, as written by Windows PowerShell's `>`. For files that containers
+ * get unchanged.
+ */
 export function encodingWarning([first, second]: Uint8Array): string | undefined {
   if (!(first === 0xff && second === 0xfe) && !(first === 0xfe && second === 0xff)) return undefined
   return 'the file is saved as UTF-16, which few programs on Linux read, and containers get it so; save it as UTF-8'

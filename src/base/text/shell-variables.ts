@@ -1,7 +1,10 @@
 /** A line of NAME=VALUE. */
 export interface Assignment {
   readonly line: number
-  /** Undefined: the line has another form. Names have an underscore, so that a stray password is not taken for one. */
+  /**
+   * Undefined if the line is not NAME=VALUE. A name must be upper case and contain an underscore, so that a stray
+   * password is not taken for one.
+   */
   readonly name: string | undefined
   /** Undefined if the value's quotes are not closed, or text follows them. */
   readonly value: string | undefined

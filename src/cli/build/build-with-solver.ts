@@ -75,8 +75,8 @@ export async function buildWithSolver(
 }
 
 /**
- * Runs a build, and serves its files, secrets and SSH agents until it ends.
- * @throws `peer-call-failed`, see `failureOf`
+ * Runs a build, and serves its files, secrets and SSH agents to the daemon until it ends.
+ * @throws `peer-call-failed` if the build fails; `failureOf` decodes the details
  */
 export async function runBuild(
   context: CliContext,

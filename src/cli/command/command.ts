@@ -57,7 +57,7 @@ export interface Command extends Definition<Flags> {
 export function command<F extends Flags>(
   definition: Definition<F> & { readonly run: (context: CliContext, input: Input<F>) => Promise<void> },
 ): Command {
-  // The parser creates the values from the same flags.
+  // The cast is safe, because the parser builds the flag values from this definition's `flags`.
   const { run } = definition as unknown as Command
   return {
     ...(definition as unknown as Command),

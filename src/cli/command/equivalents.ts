@@ -1,6 +1,9 @@
 /** Shoal's equivalents of docker, Compose, kubectl and heroku commands, for "did you mean" suggestions. */
 
-/** Maps a Shoal command line to other tools' commands for the same job. A colon in heroku's counts as a space. */
+/**
+ * Maps a Shoal command line to the equivalent commands of other tools. Heroku's are written with a space for the colon:
+ * `apps create` for `apps:create`.
+ */
 export const EQUIVALENTS: Readonly<Record<string, string>> = {
   up:
     'deploy, apply, launch, release, redeploy, stack apply, stack create, stack update, apps create, ' +

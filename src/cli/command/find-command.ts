@@ -97,7 +97,10 @@ function lookUp(table: Readonly<Record<string, string>>, typed: string): string 
   return Object.keys(table).find(key => table[key]?.split(', ').includes(typed))
 }
 
-/** Swapped letters are the likeliest typo, although they count as two edits. */
+/**
+ * The known word that `word` is probably a typo of, unless it is destructive. Anagrams are tried first: swapped letters
+ * are the likeliest typo, but count as two edits.
+ */
 function correctTypo(word: string, known: readonly string[]): string | undefined {
   const lettersOf = (text: string): string => [...text].sort().join('')
   const near = known.find(each => lettersOf(each) === lettersOf(word)) ?? similar(word, known, word.length > 6 ? 2 : 1)

@@ -97,7 +97,7 @@ export function size(help: string, options: FlagOptions = {}): Flag<number | und
 
 /**
  * Defines hidden flags that reject another program's options.
- * @param advice what to do instead, keyed by lists of flags such as `timeout/t no-attach`
+ * @param advice what to do instead, keyed by space-separated flags, each `LONG` or `LONG/SHORT`: `timeout/t no-attach`
  */
 export function unsupported(advice: Readonly<Record<string, string>>): object {
   const flags = Object.entries(advice).flatMap(([spellings, instead]) =>

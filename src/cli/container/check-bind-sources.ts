@@ -5,8 +5,9 @@ import { badUsage } from '../command/parse.ts'
 import { isShoalServer } from '../stack/stack-services.ts'
 
 /**
- * Rejects bind mounts of Windows paths and warns of macOS paths, but only on Shoal: Docker Desktop can mount both.
- * @param binds as for --volume
+ * Rejects bind mounts of Windows paths and warns of macOS paths. Does so only if the daemon is Shoal's, since Docker
+ * Desktop can mount both.
+ * @param binds values of --volume
  * @throws ShoalError `bad-usage`
  */
 export async function checkBindSources(

@@ -32,7 +32,9 @@ export function readUserSettings(environment: ShellContext['environment']): User
   return readClientConfig(configFolder(environment)) as UserSettings
 }
 
-/** The format of a list: that of --format, else the user's default, which does not apply to --quiet. */
+/**
+ * The output format of a list command: --format, or else the user's default from config.json, unless --quiet is set.
+ */
 export function listFormat(
   environment: ShellContext['environment'],
   flags: { readonly format: string | undefined; readonly quiet: boolean },

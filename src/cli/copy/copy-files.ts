@@ -1,4 +1,4 @@
-/** Copies files between this computer and a container or volume. Both have the same archive API. */
+/** Copies files between this computer and a container or volume. Containers and volumes have the same archive API. */
 import type { IncomingMessage } from 'node:http'
 import { lstat, stat } from 'node:fs/promises'
 import local, { isAbsolute, join, posix, resolve, sep } from 'node:path'
@@ -54,7 +54,7 @@ export async function copyOut(
   if (target === '-') return pipeline(archive, context.stdout, { end: false })
   try {
     await refuseSpecialFile(target)
-    // The target of a followed link gets the name of the link.
+    // With --follow-link, the copy is named after the symlink, not after the file that it points to.
     const source = { name: nameOf(from.path, posix), kind: kindOf(statFrom(archive)) }
     const { folder, name } = await copyTarget(resolve(target) + slashOf(target), source, localKind, local)
     const warn = (text: string): void => printError(context, text)
@@ -64,7 +64,10 @@ export async function copyOut(
   }
 }
 
-/** A copy would replace a device, pipe or socket, also behind a link such as /dev/stdout. */
+/**
+ * Refuses a target that is a device, pipe or socket, or a symlink to one such as /dev/stdout, because the copy would
+ * replace it.
+ */
 async function refuseSpecialFile(target: string): Promise<void> {
   const found = await stat(target).catch(() => undefined)
   if (found === undefined || found.isFile() || found.isDirectory()) return

@@ -15,15 +15,16 @@ export interface UnpackOptions {
 }
 
 /**
- * Unpacks the single file or folder of a tar under another name. A container controls the tar, so no link below the
- * target is followed, neither from the tar nor an existing one (D-995).
+ * Unpacks a tar's single top-level file or folder as `target`. The tar comes from a container and is untrusted, so no
+ * symlink below `target` is followed, whether the tar created it or it existed before (D-995).
  * @param target its parent has to exist
  * @throws ShoalError `copy-refused`
  */
 export async function unpackPath(tar: Readable, target: string, options: UnpackOptions): Promise<void> {
   const entries = createTarParser()
   const feeding = pipeline(tar, entries)
-  // Awaited below: errors of entries come first.
+  // Avoids an unhandled rejection. `feeding` is awaited after the loop, so that an error from extracting an entry takes
+  // precedence.
   feeding.catch(() => undefined)
   const folders: { readonly path: string; readonly header: TarHeader }[] = []
   const clashes = new CaseClashes()

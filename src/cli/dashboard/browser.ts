@@ -17,7 +17,8 @@ export function findBrowser({ BROWSER, DISPLAY, WAYLAND_DISPLAY }: CliContext['e
 }
 
 /**
- * Opens a link through a file that only its owner can read: all users of a machine can read command lines.
+ * Opens a URL through a private HTML file that redirects to it. This keeps the URL off the browser's command line,
+ * which all users of the machine can read.
  * @returns a function that removes the file
  */
 export function openInBrowser({ environment, stderr }: CliContext, browser: string, link: string): () => void {

@@ -36,7 +36,8 @@ export function completionNodes(table: Table, commands: readonly DescribedComman
         paths: command.names.map(name => `/${name.replaceAll(' ', '/')}`),
         commands: [],
         flags: command.flags,
-        // A bare `words:` is a value without choices. It is only needed to override `names` after that flag.
+        // A bare `words:` marks a flag whose value has no completions. It is kept only if the command's arguments
+        // complete to object names, so that those names are not offered as the flag's value.
         flagValueKinds: kindsOfFlags(command).filter(([, kind]) => kind !== 'words:' || names !== undefined),
         ...(names === undefined ? {} : { names }),
       }

@@ -69,7 +69,8 @@ const KINDS_BY_FLAG: Readonly<Record<string, NameKind>> = {
 }
 
 /**
- * The kind of objects that a command takes as arguments; undefined for `create` commands, whose object has no name yet.
+ * The kind of object whose names complete a command's arguments. Undefined if there is none, or if the argument may
+ * name a new object, as in `network create` or `stack deploy`.
  */
 export function kindOfWords({ names: [name = ''], usage }: DescribedCommand): NameKind | undefined {
   const takesNewName = /^(network|volume|secret|config|context|stack) (create|import|deploy)$/.test(name)
@@ -95,7 +96,10 @@ export function kindsOfFlags({
   })
 }
 
-/** The words of a help text such as "Role: worker or manager". Descriptions such as "a Go template" are left out. */
+/**
+ * The choices that a flag's help text lists, as in "Role: worker or manager". Phrases such as "a Go template" are left
+ * out.
+ */
 function choicesIn(help: string): readonly string[] {
   const [, list = ''] = /: ((?:[a-z-]+, )*[a-z-]+ or [^(;]+)/.exec(help) ?? []
   return list

@@ -8,7 +8,10 @@ import { listImages } from './image-list.ts'
 import { renderList, valueOfRow, type Listing, type ListRow } from './list.ts'
 import { listVolumes } from './volume-list.ts'
 
-/** The disk usage of each object: four tables, or one template for all of them. */
+/**
+ * The output of `system df --verbose`: a table per object type, or else `format` rendered once with the lists of
+ * images, containers, volumes and build cache.
+ */
 export function renderUsageDetails(usage: DiskUsage, nowMs: number, format: string | undefined): string {
   const isTable = format === undefined || format === 'table'
   const { images, containers, volumes, builds } = listAll(usage, nowMs, !isTable)

@@ -7,7 +7,7 @@ import { valueOfJson, type Value } from '../../base/go-template/value.ts'
 
 /** The help text of --format. */
 export const INSPECT_FORMAT_HELP = 'Output format: json or a Go template'
-/** Generous limits for templates: the user can interrupt this process. */
+/** Step and output limits for templates. They can be generous, because the user can interrupt a runaway template. */
 const LIMITS = { steps: 20_000_000, characters: 4 * 1024 ** 3 }
 /** In the heading of a table, template functions return column names unchanged. */
 const HEADING_FUNCTIONS: TemplateFunctions = Object.fromEntries(

@@ -6,7 +6,7 @@ import type { Listing } from './list.ts'
 import { timeText } from './time-text.ts'
 
 const NONE = '<none>'
-/** Significant digits of sizes, in default columns and in the others. */
+/** Significant digits of sizes: `DIGITS` for `Size`, and `MORE_DIGITS` for the virtual, shared and unique sizes. */
 const [DIGITS, MORE_DIGITS] = [3, 4]
 
 /** A row of `shoal image ls`; an image has one for each of its names. */

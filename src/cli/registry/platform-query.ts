@@ -1,6 +1,6 @@
 /**
- * `linux/arm64/v8` as JSON for newer image routes. An incomplete platform is passed unchanged: the daemon completes it
- * from its host.
+ * Converts a platform such as `linux/arm64/v8` to the JSON that the Engine API's newer image routes take. An incomplete
+ * platform is passed unchanged: the daemon completes it from its host.
  */
 export function platformQuery(platform: string | undefined): string | undefined {
   const [os, architecture, variant, ...rest] = (platform ?? '').toLowerCase().split('/')

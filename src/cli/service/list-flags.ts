@@ -7,7 +7,7 @@ import { ulimitOf } from '../container/ulimit.ts'
 import { parseFileReference, parsePublish } from './flag-values.ts'
 import { getPath, textAt } from './json-path.ts'
 
-/** Networks, secrets and configs have names on the command line, and ids in the spec. */
+/** Resolves the name of a secret, config or network, as given on the command line, to the ID that the spec needs. */
 export type ReferenceLookup = (kind: 'secret' | 'config' | 'network', name: string) => Promise<string>
 
 export interface ReadContext {
@@ -18,8 +18,8 @@ export interface ReadContext {
 }
 
 /**
- * A repeatable flag: `--name` of `service create`, `--name-add` and `--name-rm` of `service update`. Without `read`,
- * its values are texts.
+ * A repeatable flag, such as `--mount` of `service create`, with `--mount-add` and `--mount-rm` of `service update`.
+ * Without `read`, its values stay strings.
  */
 export interface ListFlag {
   readonly name: string
@@ -32,7 +32,10 @@ export interface ListFlag {
   readonly what: string
   /** The format of a value, or an example; help appends it to `what`. */
   readonly form?: string
-  /** The part of a value that `--name-rm` takes, where it is not the whole. */
+  /**
+   * For help and warnings: the part of a value that the `-rm` flag takes, such as "target path". Absent if it takes the
+   * whole value.
+   */
   readonly key?: string
   /** The spec has `NAME: VALUE` pairs, not a list. */
   readonly isMap?: boolean
@@ -232,7 +235,7 @@ export const LIST_FLAGS: readonly ListFlag[] = [
   },
 ]
 
-/** Separate from the list, since `create` also has --env-file. */
+/** The --env flag. It is not in `LIST_FLAGS`, because `create` combines its values with those of --env-file. */
 export const ENV_FLAG: ListFlag = {
   name: 'env',
   path: `${CONTAINER}.Env`,

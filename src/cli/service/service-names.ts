@@ -22,7 +22,7 @@ const EQUIVALENTS: Readonly<Record<string, readonly [service: string, stack?: st
 
 /** Container commands for which the hint suggests a replica's name, such as `web.1`. */
 const TAKES_REPLICA = ['attach', 'cp', 'exec', 'kill', 'stats', 'top']
-/** A cluster without a leader must not delay the error. */
+/** Timeout for listing the services, so that a cluster without a leader does not hold up a "not found" error. */
 const LOOKUP_TIMEOUT_MS = 2_000
 const DEPLOYMENT_WAIT_MS = 120_000
 const POLL_MS = 300
@@ -41,7 +41,7 @@ function serviceCalled(services: readonly Service[], name: string): Service | un
   return services.find(({ Spec }) => Spec?.Name === name) ?? (aliased.length === 1 ? aliased[0] : undefined)
 }
 
-/** The service's containers on all nodes: the healthy ones first, and then by replica. */
+/** The container IDs of a service's tasks on all nodes: running tasks before starting ones, each ordered by slot. */
 export async function containersOf(
   context: CliContext,
   { ID }: Service,

@@ -10,7 +10,10 @@ import {
 import { hasText, captureText } from '../../client/error-text.ts'
 import { slotOf } from '../output/task-list.ts'
 
-/** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
+/**
+ * The number of failed tasks at which a service counts as failed. Reaching it takes about 10 s with the default restart
+ * delay of 5 s.
+ */
 const FAILURES_MAX = 3
 const NO_SUITABLE_NODE = 'no suitable node'
 /** How long a task may be unschedulable before that is a failure. Stopping tasks may yet free a node. */
@@ -49,7 +52,9 @@ export interface ServiceFailure {
   /** The task whose log lines explain the failure. */
   readonly taskId?: string
 }
-/** The state before the watched change, so that old failures are not blamed on the change. */
+/**
+ * A service's state before the update or deployment that is being watched, so that older failures are not blamed on it.
+ */
 export interface StateBeforeChange {
   /** Ids of tasks that had ended. */
   readonly ended: ReadonlySet<string>
@@ -132,14 +137,16 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
     const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...taskRef }
   }
-  // `Initializing` is set only on starting tasks with data: true while busy with it, false if idle but unhealthy.
+  // `Initializing` is set only on a starting task that has data. True: it is initialising that data, and must not be
+  // interrupted. False: it is idle and unhealthy.
   const unhealthy = live.find(({ Status }) => Status?.Initializing === false)
   if (unhealthy !== undefined) {
     const reason = `${unhealthy.Status?.Message}. It is left running, without traffic`
     return { reason, afterMs: 0, isFinal: false, taskId: unhealthy.ID }
   }
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
-  // Not a failure if the task waits for the last old task, which stops once the new version has proved healthy.
+  // An unschedulable task is no failure while the update keeps the last old task, which stops once the new version has
+  // proved healthy.
   if (unplaced === undefined || isWaitForMonitor(message ?? '')) return undefined
   return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
 }
@@ -187,8 +194,8 @@ function isOldRollback(status: Service['UpdateStatus'], before: Service['UpdateS
 }
 
 /**
- * The exit status for paused updates: 0 if all paused at their `pause-after` count, but 1 after `service pause`, so
- * that scripts stop.
+ * The exit status for paused updates: 0 if each paused as planned, after its `pause-after` number of new tasks. 1 if a
+ * user ran `service pause`, so that scripts stop.
  */
 export function heldStatus(services: readonly Service[]): 0 | 1 {
   return services.every(({ UpdateStatus }) => isPlannedPause(UpdateStatus?.Message ?? '')) ? 0 : 1
@@ -237,7 +244,8 @@ function wantedOf(service: Service, tasks: readonly Task[]): number {
   if (Replicated != null) return Replicated.Replicas ?? 1
   if (ReplicatedJob != null) {
     const completions = ReplicatedJob.TotalCompletions ?? ReplicatedJob.MaxConcurrent ?? 1
-    // The next run of a schedule may replace this one before its last task begins, so only the first ones count.
+    // For a job on a cron schedule, wait only for the first `MaxConcurrent` tasks: the next run may replace this one
+    // before its last task starts.
     return mustComplete(service) ? completions : Math.min(completions, ReplicatedJob.MaxConcurrent ?? 1)
   }
   // Count nodes, because the managers' `DesiredTasks` includes only the remaining tasks.
@@ -251,7 +259,10 @@ function isOfThisRun(service: Service, task: Task): boolean {
   return run === undefined || (task.JobIteration?.Index ?? 0) === run
 }
 
-/** Whether to wait for completion: true for jobs, which can still fail while running, except scheduled ones. */
+/**
+ * Whether a task counts as done only once it has completed. True in Swarm's job modes, where a running task can still
+ * fail, unless the job has a cron schedule.
+ */
 function mustComplete({ Spec }: Service): boolean {
   const { ReplicatedJob, GlobalJob } = Spec?.Mode ?? {}
   return (ReplicatedJob != null || GlobalJob != null) && Spec?.Labels?.['swarm.cronjob.enable'] === undefined

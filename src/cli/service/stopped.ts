@@ -1,4 +1,4 @@
-/** A stopped service has no replicas, and remembers their number in a label, from which a deployment restores it. */
+/** A stopped service is scaled to 0. A label keeps its replica count, which a later deployment restores. */
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -7,7 +7,11 @@ export function isStopped(spec: Service['Spec']): boolean {
   return spec?.Labels?.[STOPPED_LABEL] !== undefined && spec.Mode?.Replicated?.Replicas === 0
 }
 
-/** @param deployed supplies the number of replicas if `spec` has none @throws ShoalError `not-supported` */
+/**
+ * Scales a spec to 0, marks it as stopped, and saves its replica count in a label.
+ * @param deployed the deployed spec, whose saved count is used if `spec` sets none
+ * @throws ShoalError `not-supported`
+ */
 export function asStopped(spec: ServiceSpec, deployed?: Service['Spec']): ServiceSpec {
   const { Replicated, ...otherModes } = spec.Mode ?? {}
   if (Object.values(otherModes).some(Boolean))

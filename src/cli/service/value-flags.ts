@@ -99,7 +99,10 @@ export const VALUE_FLAGS: readonly ValueFlag[] = [
   ['workdir', `${CONTAINER}.Dir`, text('Working directory in the containers', { short: 'w' })],
 ]
 
-/** Defaults that the first flag of a group adds to the spec, as in the docker CLI. */
+/**
+ * Defaults for a section of the spec, added when a flag with its prefix (such as `--restart-*`) is first used, as in
+ * the docker CLI.
+ */
 export const GROUP_DEFAULTS: readonly (readonly [prefix: string, path: string, defaults: object])[] = [
   ['restart-', 'TaskTemplate.RestartPolicy', { Condition: 'any', Delay: 5e9, MaxAttempts: 0 }],
   ...(['update', 'rollback'] as const).map(

@@ -143,7 +143,8 @@ async function rollBackForOlderManagers(
       `a server is initialising its data. To go back anyway: shoal stack rollback ${stack} ${target}`,
     )
   const [path, body] = [stackPath(stack, 'rollback'), { Revision: target, AfterFailure: true }]
-  // `readOutcome` throws if there is a newer deployment. The plan's ID guards against one after that check.
+  // Never roll back over a newer deployment: `readOutcome` throws if there is one, and the plan's ID makes the rollback
+  // fail if one arrives after that check.
   const plan = (await context.api().post(path, body, { plan: true })) as StackPlan
   await readOutcome(context, stack, revision)
   const made = await context.api().json('POST', path, { body: { ...body, PlanID: plan.ID }, headers: CLIENT_HEADERS })

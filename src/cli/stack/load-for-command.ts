@@ -60,7 +60,10 @@ const COMPOSE_KEYS: Readonly<Record<string, string>> = {
   resources: 'deploy.resources',
 }
 const API_PREFIX = /^Error response from daemon: (rpc error: code = \w+ desc = )?/
-/** A refused field. The managers list them one per line, below a heading. */
+/**
+ * Matches a service field that a deployer may not set, in the managers' error. The error lists one per line, below a
+ * heading.
+ */
 const REFUSED_FIELD = /(?<=\n)service (\S+): ([a-z]\w*)(?:\.[\w.]+)?(:| needs an admin)/g
 
 export const PAUSE_FLAG = {
@@ -151,7 +154,7 @@ async function runForSecret(context: CliContext, words: readonly string[], folde
   const failure = (text: string): Error => new ShoalError('failed-precondition', 'secret-command-failed', text)
   // Print only the program's name, because its arguments may contain interpolated tokens.
   printError(context, `Running ${program} for a secret`)
-  // On a terminal a vault may ask for its password.
+  // On a terminal the command inherits stdin and stderr, because a password manager may prompt for its password.
   const isInteractive = context.stdin.isTTY === true
   const { status, endedBy, stdout, stderr } = await runProgram(words, {
     folder,

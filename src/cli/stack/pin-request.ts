@@ -45,7 +45,8 @@ export async function pinRequest(
     // skipped images of its update policy.
     const byDefault = options.byDefault ?? (hasAutoUpdate(Labels) ? 'changed' : 'always')
     const resolve = options.pulled?.has(Name) ? 'always' : (options.resolveImage ?? resolveImage[Name] ?? byDefault)
-    // An explicit --resolve-image works as in the docker CLI, which compares only with the file's previous image.
+    // Replace a running image that the file does not allow, even if the file's image is unchanged. An explicit
+    // --resolve-image skips this check, to match the docker CLI, which compares only with the file's previous image.
     const hasDrifted = options.resolveImage === undefined && (await hasImageDrifted(wanted, existing.get(Name)))
     const pinned = await pinImage(wanted, hasDrifted ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),

@@ -21,7 +21,7 @@ import { stackServices } from './stack-services.ts'
 const HASH_LENGTH = 24
 
 export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes'> {
-  /** The folder of the first file. */
+  /** The folder of the first Compose file. */
   readonly folder: string
   /** Whether writable relative mounts may stay bind mounts when the cluster is only this computer. */
   readonly mayBind?: boolean
@@ -63,8 +63,9 @@ export async function readProject(
 }
 
 /**
- * Gives each service that has `build:` and no `image:` the image STACK_SERVICE. A service that names a built image in
- * another way gets the builder's spelling: `app:latest` for `app`, a name of `build.tags`, or Compose's STACK-SERVICE.
+ * Gives each service that has `build:` and no `image:` the image STACK_SERVICE. A service without `build:` may refer to
+ * a built image by an alias: `app:latest` for `app`, a name in `build.tags`, or Compose's STACK-SERVICE. The alias is
+ * replaced with the `image` of the service that builds it.
  */
 export function withImageNames(stack: string, model: StackModel): StackModel {
   const built = new Map<string | undefined, string>()

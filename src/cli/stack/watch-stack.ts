@@ -1,4 +1,7 @@
-/** Waits for the services and jobs of a stack, shows their progress, and explains failures. */
+/**
+ * Waits for the services of a stack, shows their progress, and explains failures. A Compose job is a service that
+ * others depend on with `service_completed_successfully`.
+ */
 import type { RolloutOutcome, Service, Task } from '../../api/engine/swarm-json.ts'
 import { updateLabelsOf } from '../../api/swarm/labels/update-labels.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
@@ -47,7 +50,7 @@ export interface Deployment {
   readonly isRestart?: boolean
   /** An earlier command created the revision, and this one resumes waiting for it. */
   readonly isResumed?: boolean
-  /** Once the revision has succeeded, the services that it has not changed do not matter. */
+  /** Stop watching as soon as the revision has succeeded, without waiting for the services that it did not change. */
   readonly awaitsRevisionOnly?: boolean
 }
 
@@ -79,7 +82,8 @@ export async function watchStack(
     if (deployment.revision) revision = await readOutcome(context, stack, deployment.revision, revision?.createdAt)
     const { outcome, isOutdated = false } = revision ?? {}
     const [allStackServices, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
-    // An earlier command's revision may be rolling out services that this request does not include.
+    // A partial deployment watches only its own services. If it resumes an earlier command's revision, it also watches
+    // any other service that is still rolling out.
     const watchesWholeStack = deployment.isPartial !== true
     const services = allStackServices.filter(
       ({ Spec, Rollout }) =>
@@ -133,14 +137,17 @@ export async function watchStack(
         stillInitializing(services, tasks) ??
         (isRollingOut(pendingService.name) ? undefined : await startFailure(context, pendingService.name, { reason }))
       if (error !== undefined) throw error
-      // The revision gets no outcome before somebody resumes the update.
+      // Stop waiting if an update is paused on request, because the revision gets no outcome until somebody resumes it.
       if (all.some(({ isPaused }) => isPaused)) return reportPausedUpdates(context, stack, services, all)
     }
     await clock.sleep(POLL_MS, context.signal)
   }
 }
 
-/** Only a task state that is new for its slot counts as progress, so that restarts and scheduled runs do not. */
+/**
+ * Measures how long a rollout has made no progress. Progress is a slot reaching a task state for the first time, so
+ * restarts and repeated cron runs do not count.
+ */
 class StallWatch {
   readonly #reached = new Set<string>()
   #lastProgressMs: number
@@ -165,7 +172,10 @@ function oldPauseAdvice(service: Service | undefined, { before }: Deployment): s
   return old !== undefined && old.UpdateStatus?.StartedAt === service?.UpdateStatus?.StartedAt ? pauseAdvice(old) : ''
 }
 
-/** A long import or recovery is no failure: the command stops waiting, and the cluster goes on. */
+/**
+ * The error to stop waiting with if a task is still initialising its data, as in a long database import or recovery.
+ * The deployment has not failed, and continues in the cluster.
+ */
 function stillInitializing(services: readonly Service[], tasks: readonly Task[]): ShoalError | undefined {
   const busy = services.find(({ ID }) =>
     tasks.some(({ ServiceID, Status }) => ServiceID === ID && Status?.Initializing),
@@ -220,7 +230,10 @@ function isDoneOrHeld({ isDone, isHeld }: ServiceProgress): boolean {
   return isDone || isHeld === true
 }
 
-/** Whether a service can skip the monitor period: the managers have monitored its update, or it is unchanged. */
+/**
+ * Whether the client can skip a service's monitor period: the managers have monitored its update, it is in a Swarm job
+ * mode, its update is held, or it is unchanged and has no recent failure.
+ */
 function isKnownStable(
   service: Service,
   deployment: Deployment,
@@ -235,7 +248,8 @@ function isKnownStable(
     hasFailed(service, task) && Date.parse(task.Status?.Timestamp ?? '') > now.nowMs - RECENT_FAILURE_MS
   if (old === undefined || now.tasks.some(task => task.ServiceID === ID && hasJustFailed(task))) return false
   if (old.Version?.Index === Version?.Index) return true
-  // Scaling and scheduled runs show as updates that took no time.
+  // A newly completed update counts as monitored, unless it took no time: that is how scaling and cron runs are
+  // reported.
   return (
     status?.State === 'completed' &&
     status.CompletedAt !== status.StartedAt &&
@@ -287,7 +301,10 @@ function progressOfAll(
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
 }
 
-/** Adds the failures of jobs that block unfinished services, including jobs that are not part of this deployment. */
+/**
+ * Adds the failures of Compose jobs that block unfinished services, including jobs that are not part of this
+ * deployment.
+ */
 function withFailedJobs(
   all: readonly ServiceProgress[],
   services: readonly Service[],

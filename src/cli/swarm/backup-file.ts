@@ -15,7 +15,7 @@ export const PASSPHRASE_FLAGS = {
 
 /** Describes a backup after reading all of it, which verifies the whole file. */
 export async function describeBackup(path: string, passphrase: string): Promise<string> {
-  // Loaded on demand, since only this command needs these libraries.
+  // Imported lazily, since only `swarm backup` and `swarm verify` need these modules.
   const [{ openBackup }, { readLabel }, { readState }] = await Promise.all([
     import('../../platform/backup/open-backup.ts'),
     import('../../platform/backup/sealed-stream.ts'),

@@ -16,7 +16,9 @@ import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik/exposure.ts'
 import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
-/** Names for directories of Let's Encrypt, from its documentation. */
+/**
+ * Short names that --acme-directory accepts for Let's Encrypt's ACME directories. The URLs are from its documentation.
+ */
 const ACME_DIRECTORIES: Readonly<Record<string, string>> = {
   letsencrypt: 'https://acme-v02.api.letsencrypt.org/directory',
   'letsencrypt-staging': 'https://acme-staging-v02.api.letsencrypt.org/directory',

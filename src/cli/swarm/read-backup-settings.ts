@@ -6,7 +6,7 @@ import { openFile } from '../files.ts'
 
 const SETTINGS_FILE_BYTES_MAX = 128 * 1024
 
-/** Reads the settings or the passphrase of a backup repository. @param path - for standard input */
+/** Reads the settings or the passphrase of a backup repository. @param path a file, or `-` for standard input */
 export async function readSettingsFile(context: CliContext, path: string): Promise<string> {
   const stream: Readable = path === '-' ? context.stdin : await openFile(path)
   let bytes = Buffer.alloc(0)

@@ -8,7 +8,7 @@ import { writeOutput } from '../output/write-output.ts'
 const DEFAULT_DETACH_KEYS = 'ctrl-p,ctrl-q'
 
 export interface RelayOptions {
-  /** The program has a terminal; its output comes without frames. */
+  /** The remote program has a TTY, so its output is a raw stream, without Docker's stdout/stderr multiplexing. */
   readonly hasTerminal: boolean
   /** Send standard input to the program. */
   readonly hasInput: boolean

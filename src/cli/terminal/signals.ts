@@ -13,7 +13,10 @@ const FORWARDED_SIGNALS = [
   'SIGCONT',
   'SIGTSTP',
 ] as const
-/** Interrupts to forward; the next one detaches, even if the container ignores them. */
+/**
+ * How many SIGINT or SIGTERM signals are forwarded. On the next one the CLI exits, so that the user can leave a
+ * container that ignores them.
+ */
 const INTERRUPTS_MAX = 3
 
 /** Forwards the signals of this process to a container, until disposed. */

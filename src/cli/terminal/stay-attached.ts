@@ -19,7 +19,8 @@ export interface AttachOptions extends RelayOptions {
 }
 
 /**
- * Stays attached until the container exits, and sets its exit status; or until the detach keys are pressed.
+ * Stays attached until the container exits or the detach keys are pressed. If the container exits, its exit status
+ * becomes the command's.
  * @param path API route of the container
  */
 export async function stayAttached(context: CliContext, path: ContainerPath, options: AttachOptions): Promise<void> {
@@ -32,7 +33,8 @@ export async function stayAttached(context: CliContext, path: ContainerPath, opt
     query: { stream: true, ...streams, stdin: hasInput, detachKeys },
   })
   const leaving = new AbortController()
-  // After the response headers the daemon watches the container, so even an immediate exit is noticed.
+  // Send /wait before starting the container. The daemon is watching once the response headers arrive, so even an
+  // immediate exit is noticed.
   const waiting = await api.stream('POST', `${path}/wait`, { query: { condition: until }, signal: leaving.signal })
   const started = createLatch()
   const leave = (): void => void stream.destroy()

@@ -69,7 +69,8 @@ export function findClosedPorts(
   targets: readonly Target[],
   sockets: NonNullable<ServiceListeners['Sockets']>,
 ): ClosedPorts {
-  // A port in host mode arrives on an interface that the container's host name does not resolve to.
+  // A host-mode port needs a listener on the wildcard address: its traffic arrives on an interface that the container's
+  // host name does not resolve to. Other ports need any non-loopback address.
   const reaches = ({ via }: Target, address: string): boolean =>
     via === 'host' ? ['0.0.0.0', '::'].includes(address) : !/^(::ffff:)?127\.|^::1$/.test(address)
   const closed = targets.filter(

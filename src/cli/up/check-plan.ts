@@ -247,7 +247,10 @@ export async function anonymousVolumes(context: CliContext, { ID, Spec }: Servic
   }
 }
 
-/** The variables that the files use, with whether each has a value. Undefined: it is not set at all. */
+/**
+ * The variables that the Compose files use, by name: true if one has a value, false if it is empty, undefined if it is
+ * unset.
+ */
 export type UsedVariables = ReadonlyMap<string, boolean | undefined>
 
 /**
@@ -327,7 +330,10 @@ export function lostVariableRisks(
   return lost.length === 0 ? [] : [{ kind: 'variables', text }]
 }
 
-/** Reports the variables that services lose while an optional `env_file` is missing. @param missing by service name */
+/**
+ * Reports the variables that services would lose because an optional `env_file` is missing.
+ * @param missing the missing file, by service name
+ */
 export function missingEnvFileRisks(
   { Services }: StackRequest,
   missing: ReadonlyMap<string, string>,

@@ -20,7 +20,10 @@ import { printError, type CliContext } from '../cli-context.ts'
 const RECONNECT_TIMEOUT_MS = 30_000
 const RETRY_DELAY_MS = 1_000
 const CONNECTION_ERRORS = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE']
-/** `swarm-starting`: the daemon answers, but its manager is restarting or hangs. */
+/**
+ * The API error codes of a temporary outage. `swarm-starting` means that the daemon answers, but its manager is
+ * restarting or hangs.
+ */
 const OUTAGE_CODES = ['no-leader', 'swarm-starting'] as const
 /** Docker Desktop and its alternatives select these contexts by themselves, so they are not the user's choice. */
 const DESKTOP_CONTEXTS = ['desktop-linux', 'desktop-windows', 'colima', 'orbstack', 'rancher-desktop', 'rootless']

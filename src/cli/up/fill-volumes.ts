@@ -142,7 +142,7 @@ function archiveOf({ source, content, subpaths }: DataFolder): Readable {
     if (content === 'folder') await packOne(tar, source, 'data', true)
     else await tar.add({ ...FOLDER_HEADER, name: 'data', mtime })
     if (content === 'file') await packOne(tar, source, posix.join('data', basename(source)), true)
-    // Compose creates a missing source as a folder.
+    // Create the mounted subpaths that are missing locally as folders, as Compose does for a missing bind source.
     for (const path of subpaths)
       if (content === 'none' || !existsSync(join(source, path)))
         await tar.add({ ...FOLDER_HEADER, name: posix.join('data', path), mtime })

@@ -32,7 +32,8 @@ const HTTPS_PORTS = [443, 8443, 9443]
 const NON_HTTP_PORTS = [1433, 1883, 3306, 5432, 5672, 6379, 9092, 11211, 27017]
 
 /**
- * Gives services the host names of `--host [SERVICE=]NAME[:PORT]`, or those that the flag gave them earlier.
+ * Applies `--host [SERVICE=]NAME[:PORT]` to the services. A service that gets no host name from the flag or the file
+ * keeps the --host of its earlier deployment.
  * @throws ShoalError `bad-usage`
  */
 export function withHostNames(
@@ -100,7 +101,8 @@ function serviceFor({ services }: StackModel, named: string | undefined): string
   const published = all.filter(name => (services[name]?.ports ?? []).length > 0)
   const built = all.filter(name => services[name]?.build !== undefined)
   const publishesOnlyUnbuiltService = published.length === 1 && built.length > 0 && !built.includes(published[0] ?? '')
-  // The published service may be a reverse proxy or a database, so a guess could expose the wrong service.
+  // Do not guess if one service publishes a port and another is built: the first may be a reverse proxy or a database,
+  // so a guess could expose the wrong service.
   const choices = publishesOnlyUnbuiltService ? [] : [all, published, published.length === 0 ? built : []]
   const [only] = choices.find(names => names.length === 1) ?? []
   if (only !== undefined) return only

@@ -120,7 +120,10 @@ export async function buildProject(
   )
 }
 
-/** Takes the ports that the file does not name from EXPOSE of the built images. */
+/**
+ * Applies EXPOSE of a built image to a service without `ports`: as the port of its HTTP route if that names none, or,
+ * for a bare Dockerfile without a route, as published ports.
+ */
 function withExposedPorts(
   model: StackModel,
   built: ReadonlyMap<string, StoredImage>,
@@ -145,8 +148,9 @@ function withExposedPorts(
 }
 
 /**
- * The VOLUME paths of a project's images, by service. An image that is already deployed is not inspected again, since
- * that may need a registry request. The volumes of an unreadable image are found after its task starts.
+ * The VOLUME paths of a project's images, by service. An image that is already deployed is normally not inspected
+ * again, since that may need a registry request. If an image cannot be inspected, the deployed service's paths are
+ * used; any others are only noticed after its task starts.
  */
 async function readImageVolumes(
   context: CliContext,
@@ -192,7 +196,10 @@ function mountTargetsOf(spec: ServiceSpec | undefined | null): readonly string[]
   return (spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(({ Target = '' }) => Target)
 }
 
-/** Reads what the deployed stack imposes on its next version: services to keep, and nodes with host data. */
+/**
+ * Reads what the next deployment must respect of the deployed stack: the services whose tasks must not be replaced, the
+ * nodes that hold bind-mounted data, and the mounted volumes.
+ */
 export async function readDeployedConstraints(
   context: CliContext,
   stack: string,
@@ -252,7 +259,8 @@ async function readHostNodes(
   const [{ Swarm }, tasks] = await Promise.all([api.get('/info'), tasksOf(context, stack)])
   const hostnames = new Map(nodes.map(({ ID, Description }) => [ID, Description?.Hostname ?? '']))
   const usable = nodes.filter(({ Spec, Status }) => Spec?.Availability === 'active' && Status?.State === 'ready')
-  // The default node for host data: the connected one if it is usable, as Compose would use its daemon's host.
+  // The default node for bind-mounted data: the one that the client is connected to, if it is usable, as Compose would
+  // use its daemon's host.
   const first = hostnames.get((usable.find(({ ID }) => ID === Swarm?.NodeID) ?? usable[0] ?? nodes[0])?.ID)
   const nodesOf = ({ ID, Spec }: Service): readonly string[] => {
     const pinned = pinnedHosts(Spec?.TaskTemplate?.Placement?.Constraints)

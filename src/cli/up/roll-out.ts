@@ -46,7 +46,7 @@ export interface RollOutOptions {
   readonly mayDowngrade: boolean
   readonly isDryRun: boolean
   readonly wait: boolean
-  /** 0 or absent: no limit. */
+  /** The time limit from --wait-timeout; 0 or absent for none. */
   readonly waitTimeoutMs?: number
   readonly showsValues: boolean
   /** The names of the file's services that this deployment leaves alone. */
@@ -231,7 +231,7 @@ async function watchRollout(
   rollout: StackDeployment,
   options: RollOutOptions,
 ): Promise<WatchResult> {
-  // A lost report only lets the lease expire, and awaitDeployment() notices an outage itself.
+  // Errors are ignored: a lost report only lets the lease expire, and awaitDeployment() notices an outage itself.
   const report = async (State: RolloutReport['State']): Promise<undefined> => {
     const body: RolloutReport = { Revision: rollout.revision, State }
     await context
@@ -255,8 +255,9 @@ async function watchRollout(
 }
 
 /**
- * Resends an unchanged request if that has an effect: it takes over a running revision, retries a failed one, clears a
- * rollback's trouble from `shoal status`, or updates registry credentials. Only failed jobs run again.
+ * Resends an unchanged request if that has an effect: it takes over a revision that is still rolling out, retries a
+ * failed one, clears a rollback's trouble from `shoal status`, or updates registry credentials. Services in Swarm's job
+ * modes are left out unless they have failed, so that they do not run again.
  * @returns the rollout to watch
  */
 async function resumeUnfinished(

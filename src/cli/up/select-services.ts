@@ -14,7 +14,11 @@ type SelectionFlags = Readonly<
     Record<'services' | 'scale', readonly string[]> & { pull: boolean | 'never' }
 >
 
-/** The named services with their pre-start jobs, or all services if none is named. @throws ShoalError `bad-usage` */
+/**
+ * The named services, or all if none is named. Includes the one-shot services made from their `pre_start` steps and,
+ * with `withDependencies`, all that they depend on.
+ * @throws ShoalError `bad-usage`
+ */
 export function selectServices(
   { services }: StackModel,
   named: readonly string[],
@@ -31,7 +35,11 @@ export function selectServices(
   return selected
 }
 
-/** The selected services, without those that the flags leave as they are. @throws ShoalError `bad-usage` */
+/**
+ * The selected services. With --no-recreate or --no-start, those that are already deployed and not stopped are left
+ * out.
+ * @throws ShoalError `bad-usage`
+ */
 export function servicesToDeploy(
   { stack, model }: Pick<Project, 'stack' | 'model'>,
   deployed: readonly Service[],

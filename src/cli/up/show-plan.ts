@@ -135,7 +135,8 @@ function downtimeLines(spec: Spec, { Services }: StackRequest): readonly string[
  */
 function withoutNodes(change: StackChange, { Services }: StackRequest): StackChange {
   const { ReplicatedJob, GlobalJob } = Services?.find(({ Name }) => Name === change.Name)?.Mode ?? {}
-  // Jobs keep their nodes, from which formatChanges() derives "runs again".
+  // For Swarm's job modes the predicted nodes stay in the change, because formatChanges() derives "runs again" from
+  // them.
   if (ReplicatedJob != null || GlobalJob != null) return change
   return {
     ...change,
@@ -152,7 +153,8 @@ function serviceLines(
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
   if (key === `deploy.labels.${STOPPED_LABEL}`) return isStopped(before) ? ['    starts, since it was stopped'] : []
-  // This label holds a job's replica count from before a rollback scaled it down.
+  // This label saves the replica count of a stopped service, or of a run-to-completion Compose service that a rollback
+  // scaled down.
   if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`)
     return [before, after].some(spec => spec?.Labels?.[STOPPED_LABEL])
       ? []

@@ -154,7 +154,9 @@ async function loadSource(options: LoadOptions): Promise<{ readonly stack: strin
   return { stack: checkedName(name), model: withPreStartJobs(model, name) }
 }
 
-/** Loads a project. As under Compose, a service that is named is deployed whatever its profile. */
+/**
+ * Loads a project. As under Compose, a service named on the command line is deployed even if its profile is not active.
+ */
 export async function loadWithNamedServices(
   options: LoadOptions,
   named: readonly string[],

@@ -28,7 +28,11 @@ export async function readState(context: CliContext, stack: string): Promise<Sta
   return { revisions, services }
 }
 
-/** The newest revision, unless it is known to have succeeded or its failed service has been rolled back. */
+/**
+ * The newest revision, if it is unfinished. With a stored outcome, that means it has not succeeded and no failed
+ * service of it has been rolled back. Without one (older managers), it means `Unconfirmed` is set: a client watched the
+ * rollout, which has not succeeded.
+ */
 export function unfinishedRevision({ revisions: [last], services }: StackState): Revision | undefined {
   if (last?.Outcome === undefined) return last?.Unconfirmed ? last : undefined
   const failed = services.find(({ Spec }) => Spec?.Name === last.Outcome?.Service)
@@ -81,8 +85,9 @@ export interface PlanAndState {
 }
 
 /**
- * Plans a request once no other client supervises a rollout, and no job that the request would replace is running.
- * Deploying with the plan's ID then fails if the stack changes in between.
+ * Plans a request once no other client is watching a rollout of the stack. If the plan would replace the task of a
+ * Compose job (a service whose completion others depend on), first waits for the running jobs to end. A dry run waits
+ * for neither. Deploying with the plan's ID fails if the stack has changed since.
  * @param start the stack before the request was made
  * @throws ShoalError `stack-changed`
  */

@@ -141,8 +141,8 @@ export interface Checkout {
   /** The variables for interpolating the Compose files, used instead of the process environment. */
   readonly variables: CliContext['environment']
   /**
-   * Validates the project before the builds, and returns a check for the built request, which in turn returns the
-   * commit's inputs. Both throw to abort.
+   * Validates the project before the builds, and returns a function that validates the built request. That function
+   * returns what to record with the commit: the Compose files, and digests of the stack's inputs. Both throw to abort.
    */
   readonly check: (project: Project) => Promise<(built: StackRequest) => StackCommit['Inputs']>
 }
@@ -346,7 +346,10 @@ function namedServices({ stack, model, flags }: Deployment): readonly string[] {
   return [...selectServices(model, flags.services, { withDependencies: false })].map(name => clusterKey(stack, name))
 }
 
-/** The services outside the active profiles, which `up` leaves alone. A preview has none, because it removes them. */
+/**
+ * The services outside the active profiles, which `up` leaves alone. Empty for a preview, where such services are
+ * pruned instead.
+ */
 function inactiveServices({ omitted, isPreview }: Deployment): readonly string[] {
   return omitted.flatMap(({ kind, name }) => (kind === 'service' && !isPreview ? name : []))
 }
@@ -394,8 +397,8 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     }
   }
   const { stack, model } = await loadStackOrReservePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
-  // Also returns `start`, the stack's state before the build, and `removed`, the host names and nodes that its removed
-  // services had.
+  // Also returns `start`, the stack's state before the build, and `removed`, what is recorded of its removed services:
+  // their --host values, and the nodes that hold their bind-mounted data.
   return { stack, model, variables, omitted, settings, ...(await stateOf(stack)) }
 }
 

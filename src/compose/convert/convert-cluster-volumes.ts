@@ -7,7 +7,7 @@ const KEY = 'x-cluster-spec'
 const UNUSED_REASON = 'it needs a mount with "type: cluster", and a volume that is not external'
 type AccessMode = NonNullable<ClusterVolumeSpec['AccessMode']>
 
-/** The cluster volumes that a deployment creates. Undefined if there are none, as for Docker's managers. */
+/** The cluster volumes that a deployment creates. Undefined if there are none, and always with Docker's managers. */
 export function convertClusterVolumes(scope: Scope): readonly VolumeCreateOptions[] | undefined {
   const used = volumesWithClusterSpec(scope).filter(([key, volume]) => shouldCreate(scope, key, volume))
   return used.length === 0 ? undefined : used.map(([key, volume]) => convertVolume(scope, key, volume))

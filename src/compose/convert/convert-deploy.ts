@@ -106,8 +106,8 @@ function nanoCpus(cpus: number | undefined): number | undefined {
 }
 
 /**
- * `restart` applies without `deploy.restart_policy`. "no" only takes effect in files that require Compose: `docker
- * stack deploy` ignores it, and existing stacks rely on that.
+ * Converts `deploy.restart_policy`, or `restart` if there is none. `restart: "no"` only takes effect in the Compose
+ * dialect: `docker stack deploy` ignores it, and existing stacks rely on that.
  */
 export function convertRestart(scope: Scope, name: string, service: ServiceModel): RestartPolicy | undefined {
   const policy = service.deploy?.restart_policy

@@ -119,7 +119,10 @@ function securityOption(scope: Scope, name: string, at: number, option: string):
   }
 }
 
-/** Ignored in files that `docker stack deploy` accepts, where `expose` has no effect. This avoids replacing tasks. */
+/**
+ * Converts `expose`. In files that `docker stack deploy` accepts it is ignored, as by that command, so that switching
+ * clients replaces no tasks.
+ */
 function exposedPorts({ model }: Scope, { expose = [] }: ServiceModel): ServiceHostConfig['ExposedPorts'] {
   if (model.dialect === 'stack') return undefined
   return Object.fromEntries(expose.map(port => [port.includes('/') ? port : `${port}/tcp`, {}]))

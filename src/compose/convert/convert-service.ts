@@ -208,7 +208,8 @@ function convertHttp(scope: Scope, name: string, service: ServiceModel): TextMap
     .filter(({ protocol = 'tcp', mode }) => protocol.toLowerCase() === 'tcp' && mode?.toLowerCase() !== 'host')
     .flatMap(({ target }) => target ?? [])
   const routesOrError = orReason(() => readHttpRoutes({ ...service.deploy?.labels, ...labels }, { ports }))
-  // Unsupported labels are left to the managers, who allow those that the service has already.
+  // Only invalid labels fail here. The managers check for unsupported ones, and allow those that the deployed service
+  // already has.
   if (typeof routesOrError !== 'string') return labels
   const invalidLabel = declaredLabels.find(label => routesOrError.startsWith(`label ${label.name}: `))
   const reason =

@@ -1,7 +1,7 @@
 import { DECRYPTED_LABEL } from '../../api/swarm/labels/decrypted-label.ts'
 import type { StackModel } from '../model.ts'
 
-/** Keys that no plan shows, or whose values viewers see anyway. */
+/** Stack file keys whose decrypted values are not hidden: no plan shows them, or the viewer role sees them anyway. */
 const PUBLIC_KEYS = ['image', 'ports', 'replicas', 'build', 'env_file', 'name', 'file']
 /** The spec field that is hidden for a key that is in neither PUBLIC_KEYS nor FIELDS. */
 const WHOLE_TASK = 'TaskTemplate'

@@ -32,7 +32,7 @@ export async function pinImage(
   const runsRequestedImage =
     [`${image}@`, `${image}:latest@`].some(name => running?.startsWith(name)) || running === image
   if (digest === '') return { ...(runsRequestedImage ? kept : { spec }), unknown: image }
-  // Ignores ARM variants, whose names vary too much to compare.
+  // Leave the architecture empty for 32-bit ARM, whose names vary too much to compare.
   const platforms = (found?.Platforms ?? []).map(({ architecture = '', os = '' }) => ({
     Architecture: architecture.toLowerCase() === 'arm' ? '' : architecture,
     OS: os,

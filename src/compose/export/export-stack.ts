@@ -76,7 +76,10 @@ function exportService(scope: ExportScope, name: string, spec: ServiceSpec): Ser
   }
 }
 
-/** The name from the deployed file while it still means the running image; else the running one, with its digest. */
+/**
+ * The image as the deployed file wrote it, if the service still runs that name and tag; else the running image, with
+ * its digest.
+ */
 function imageOf({ Labels, TaskTemplate }: ServiceSpec): string {
   const [running, written] = [TaskTemplate?.ContainerSpec?.Image ?? '', Labels?.[IMAGE_LABEL] ?? '']
   const isSame = written !== '' && familiarImage(written) === familiarImage(running.replace(/@.*/, ''))

@@ -13,8 +13,8 @@ export interface Size {
 }
 
 /**
- * Limits what the files of one load expand to. Whatever repeats a value (aliases, merge keys, variables, port ranges,
- * `extends`, `include`, references to definitions) spends its size before the copies are made.
+ * Limits the expanded size of a stack's files. Whatever repeats a value (aliases, merge keys, variables, port ranges,
+ * `extends`, `include`, references to definitions) counts its size against the limits before the copies are made.
  */
 export class Budget {
   #values = 0

@@ -52,7 +52,10 @@ export class Decrypted {
     return writePlain(opened, 'stack.yaml').toString()
   }
 
-  /** The variables or labels of a file with this text. An encrypted one may also be YAML or JSON without nesting. */
+  /**
+   * Parses the text of an environment or label file, decrypting it if needed. An encrypted file may also be flat YAML
+   * or JSON.
+   */
   lines(path: string, text: string, faults: Faults, parse: ParseLines): readonly EnvLine[] {
     const file = this.#files.displayPath(path)
     const report: ReportLine = (line, message) => faults.add({ file, line, column: 1 }, [], message)
@@ -107,7 +110,10 @@ export class Decrypted {
   }
 }
 
-/** The keys above the first list. `environment` is a mapping in the model, also if a file has a list. */
+/**
+ * Truncates a path at its first list index. For an `environment` list, appends the variable name from `item`, because
+ * the model stores `environment` as a mapping.
+ */
 function keysOf(path: KeyPath, item: string): readonly string[] {
   const end = path.findIndex(key => typeof key === 'number')
   const keys = (end < 0 ? path : path.slice(0, end)).map(String)

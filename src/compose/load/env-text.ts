@@ -44,7 +44,7 @@ export function dotEnvText(
   const result: EnvLine[] = []
   const rules = { lookup: (name: string) => lookup(name, other => earlierVariables.get(other)) }
   for (const { name, value, isLiteral, line } of statements(text, report)) {
-    // The variable is not named, since it may be the end of a password.
+    // The warning omits the unset variable's name, which may really be the part of a password after a "$".
     const missing = (_: string, hasDefault: boolean): void => {
       if (!hasDefault)
         warnUnset?.(

@@ -44,8 +44,8 @@ export function withEnvFiles(
 }
 
 /**
- * Merges `env_file` and `environment`, and reads variables without a value from the client's environment. `docker stack
- * deploy` takes file values literally, and also fills empty ones.
+ * Merges `env_file` and `environment`, and reads variables without a value from the client's environment. Like `docker
+ * stack deploy`, the `stack` dialect does so for empty values too, and takes `env_file` values literally.
  */
 export function serviceEnvironment(
   service: ServiceSource,

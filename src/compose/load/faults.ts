@@ -72,7 +72,7 @@ export class Faults {
 
 function addOnce(lines: Map<string, string>, place: Place | undefined, path: KeyPath, message: string): void {
   const line = lineOf(place, path, message)
-  // Keys that the file lacks have the position of their parent, so the last key counts too.
+  // Deduplicate by the last key of the path too, because keys missing from the file share their parent's position.
   const key = place === undefined ? line : lineOf(place, path.slice(-1), message)
   if (!lines.has(key)) lines.set(key, line)
 }

@@ -7,8 +7,8 @@ import type { FileSource } from './keys/file-keys.ts'
 import type { LoadScope } from './read-file.ts'
 
 /**
- * Loads the data of secrets or configs. A preview that loads data gets only the secrets that its own `previewFile`
- * defines.
+ * Loads the data of secrets or configs. For a preview, drops the secrets that `previewFile` does not define, unless
+ * `omitsData` is set.
  */
 export function finishContents<T extends SecretModel | ConfigModel>(
   scope: LoadScope,

@@ -16,7 +16,10 @@ import type { LoadScope, Omitted } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
 
 const TEXT_BYTES_MAX = 2 ** 20
-/** A lower limit for files sent to a daemon: loading blocks it, and a revision could not store a larger file. */
+/**
+ * A stricter limit on YAML values for files sent to a daemon: loading blocks the daemon, and a revision could not store
+ * a larger file.
+ */
 const TEXT_VALUES_MAX = 50_000
 
 export interface LoadOptions {
@@ -31,7 +34,7 @@ export interface LoadOptions {
   readonly profiles?: readonly string[]
   /** Keeps variables unexpanded. */
   readonly keepsVariables?: boolean
-  /** Leaves out the data of secrets and configs, which may be missing then. */
+  /** Skips loading the data of secrets and configs, so their files and variables need not exist. */
   readonly omitsData?: boolean
   /** Reads the files as Compose does, also those that `docker stack deploy` accepts. */
   readonly dialect?: 'compose'
@@ -46,7 +49,7 @@ export interface LoadOptions {
   readonly previewFile?: string
   /** Called for each use of a variable in the files. */
   readonly onVariable?: (name: string, value: string | undefined) => void
-  /** Called for each part of the files or options that has no effect on the model. */
+  /** Called for each service of an inactive profile, unknown profile, or missing optional `env_file`. */
   readonly onOmitted?: (omitted: Omitted) => void
 }
 
@@ -173,7 +176,10 @@ class Attempt {
     return this.#options.envFiles === undefined && this.#files.exists(path) ? path : undefined
   }
 
-  /** `docker stack deploy` reads no `.env`: here it only fills in variables that would be empty. */
+  /**
+   * The client's environment, plus `envFiles` or else `.env`. Like `docker stack deploy`, the `stack` dialect does not
+   * add `.env`; it only falls back on it later, for unset variables without a default.
+   */
   #environment(dotEnv: string | undefined): Environment {
     const defaultEnvFiles = dotEnv === undefined || this.#dialect === 'stack' ? [] : [dotEnv]
     return withEnvFiles(

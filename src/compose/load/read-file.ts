@@ -29,7 +29,10 @@ export interface LoadScope {
   readonly keepsVariables: boolean
   /** Leaves out the data of secrets and configs. */
   readonly omitsData: boolean
-  /** The default of `x-sops`. Scripts for `stack deploy` may send an encrypted file on purpose. */
+  /**
+   * Whether secrets and configs in sops format are decrypted when `x-sops` is absent. False for `stack deploy`, because
+   * scripts that run it may send an encrypted file on purpose.
+   */
   readonly decryptsData: boolean
   /** Set when loading a preview: the stack file with the preview's settings. */
   readonly previewFile?: string | undefined

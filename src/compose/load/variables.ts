@@ -3,7 +3,7 @@ import type { Tree } from './yaml/tree.ts'
 
 const NAME_AND_OPERATOR = '[a-z_]\\w*(?::?[-?][^}]*)?'
 const VARIABLE = new RegExp(`\\$(?:(\\$)|(${NAME_AND_OPERATOR})|\\{(${NAME_AND_OPERATOR})\\}|)`, 'gi')
-/** The first of these operators that occurs anywhere in an expression applies. */
+/** In order of precedence: interpolateLikeDocker() uses the first one listed that occurs anywhere in an expression. */
 const OPERATORS = [':-', '-', ':?', '?'] as const
 
 export type Lookup = (name: string) => string | undefined

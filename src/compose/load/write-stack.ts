@@ -7,7 +7,7 @@ const VERSION = '3.13'
 /** Placeholder for a decrypted value. It is a required variable, so deploying the written file fails. */
 const HIDDEN = '${DECRYPTED:?this value is from an encrypted file}'
 
-/** The model as plain data in the format of a stack file, without variables. */
+/** The model as plain data in the format of a stack file. Dollars are not escaped, nor decrypted values hidden. */
 export function stackDocument(model: StackModel): Readonly<Record<string, unknown>> {
   const { dialect, warnings: _, placeOf: __, decrypted: ___, unsetVariables: ____, ...content } = model
   const written = file.write?.(content) as Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>
@@ -17,7 +17,10 @@ export function stackDocument(model: StackModel): Readonly<Record<string, unknow
   return { ...(dialect === 'stack' ? { version: VERSION } : {}), ...Object.fromEntries(sections) }
 }
 
-/** Writes the canonical file, which loads to the same model if nothing was decrypted. Unexpanded variables stay. */
+/**
+ * Serializes the model as a normalized stack file, which loads to the same model if nothing was decrypted. Dollars are
+ * escaped, unless `hasVariables` says that the model's variables are unexpanded.
+ */
 export function writeStack(model: StackModel, { hasVariables = false, asJson = false } = {}): string {
   const content = stackDocument(model)
   const written = hasVariables ? structuredClone(content) : escaped(content)

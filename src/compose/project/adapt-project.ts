@@ -23,7 +23,7 @@ export interface ProjectOptions extends ClusterFacts {
   readonly usesStackSemantics?: boolean | undefined
   /** Decrypts mounted files. If set, call adaptProject() inside `sops.run()`. */
   readonly sops?: SopsFiles | undefined
-  /** Absent: no service is constrained to the node of its host paths. */
+  /** The nodes to pin services with writable bind mounts to. Absent: they are not pinned. */
   readonly hostNodes?: HostNodes | undefined
   /** Services that keep the behaviour of an earlier Shoal version, because replacing their tasks would lose data. */
   readonly unchanged?: ReadonlySet<string> | undefined
@@ -32,7 +32,7 @@ export interface ProjectOptions extends ClusterFacts {
 }
 export interface Project {
   readonly stack: string
-  /** Can be deployed once `folders` are stored: `withStoredFolders()`. */
+  /** The adapted model. Before deploying it, store `folders` in the cluster and apply `withStoredFolders()`. */
   readonly model: StackModel
   /** Mounted files and folders that are sent to the cluster as images. */
   readonly folders: readonly ShippedFolder[]

@@ -37,7 +37,10 @@ export function withAnonymousVolumesNamed(model: StackModel, faults: Faults): St
   }
 }
 
-/** Whether a volume at this path only hides a part of a development mount, or holds what can be made again. */
+/**
+ * Whether a volume at this path needs no persistence: it only masks part of a source code mount, as for node_modules,
+ * or holds files that can be regenerated.
+ */
 export function isDisposable(target: string): boolean {
   return DISPOSABLE.test(target)
 }
@@ -77,7 +80,7 @@ export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string,
   return withAnonymousVolumesNamed(mounting, new Faults())
 }
 
-/** Whether the volumes of the service's image can be kept: one task at a time would write them. */
+/** Whether the image's VOLUME paths can get named volumes, which requires that only one task runs at a time. */
 export function keepsImageVolumes(service: ServiceModel): boolean {
   return isSingleReplica(service) && service.deploy?.update_config?.order !== 'start-first'
 }
@@ -161,8 +164,9 @@ function withHttpPort(service: ServiceModel): ServiceModel {
 }
 
 /**
- * Whether a new task should start before the old one stops: it answers requests, and the two would share nothing.
- * Workers and schedulers that nobody calls gain nothing by it, and may rely on being alone.
+ * Whether to update a service start-first: it serves requests, and its old and new tasks would share no writable mount
+ * or host resource. Background workers and schedulers gain nothing from an overlap, and may rely on being the only
+ * instance.
  */
 function mayOverlap(service: ServiceModel, hasDependents: boolean): boolean {
   const { ports = [], expose = [], volumes = [], devices = [], deploy, network_mode: mode = 'default' } = service

@@ -8,7 +8,10 @@ import { nameForPath } from './names.ts'
 const LABEL_LENGTH_MAX = 63
 const VALID_LABEL = /^[\w-]*[a-zA-Z0-9]$/
 
-/** The key under which a service or network is deployed. It depends on no other key, so it never changes. */
+/**
+ * The key under which a service or network is deployed: `key`, rewritten if `<stack>_<key>` is invalid or too long. The
+ * result does not depend on the file's other keys, so it is stable across deployments.
+ */
 export function clusterKey(stack: string, key: string): string {
   const room = LABEL_LENGTH_MAX - stack.length - 1
   if (VALID_LABEL.test(key) && key.length <= room) return key

@@ -92,7 +92,7 @@ export function withDataVolumes(
 function isData({ mount, service, source }: RelativeMount, { folder, deployedVolumes }: ProjectLayout): boolean {
   if (mount.read_only === true || isWithin(source, folder)) return false
   const build = service.build && { build: { context: folder, ...service.build } }
-  // A deployed volume is kept, even if the folder's current content would lead to a different guess.
+  // A mount that is already deployed as a volume stays one, even if its folder no longer looks like data.
   const isDeployed = deployedVolumes?.has(volumeKeyOf(mount, folder)) === true
   if (!isDeployed && !DATA_PURPOSES.includes(purposeOrData(mount, { ...service, ...build }))) return false
   const kind = kindOf(source)

@@ -1,4 +1,7 @@
-/** Writable paths of the host. Under Compose there is one host; in a cluster the service has to stay on its node. */
+/**
+ * Pins services with writable bind mounts to the node that has their files. Compose has only one host, but a cluster
+ * could move them.
+ */
 import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
@@ -33,9 +36,9 @@ function hasFixedNodes({ deploy }: ServiceModel): boolean {
 }
 
 /**
- * Constrains the services that write a host path, or read what another writes, to one node. The scheduler sends their
+ * Pins each service that writes a host path, or reads one that another writes, to one node. The scheduler moves its
  * volumes there.
- * @param mayChange whether a service may get other mounts, which replaces its tasks
+ * @param mayChange whether `create_host_path` may be added to a service's mounts, which replaces its tasks
  */
 export function withHostNodes(
   model: StackModel,
@@ -67,7 +70,8 @@ export function withHostNodes(
       ].find(hosts => hosts.length > 0) ?? []
     const reporter = reporterAt(model, faults, ['services', name, 'volumes', at])
     const source = service.volumes?.[at]?.source
-    // Nodes that the file chooses, or that an earlier deployment has used, may share the path over the network.
+    // Only warn if the file has its own placement rules, or the path is already in use on several nodes: those nodes
+    // may share it over the network.
     if (others.length > 0 || writers.length === 0 || mayRoam(service)) {
       reporter.warn([], `each node has its own ${source}: use a named volume, or the constraint node.hostname==NAME`)
       return service

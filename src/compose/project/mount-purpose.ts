@@ -24,7 +24,10 @@ const CONFIG_TARGET = new RegExp(
 )
 const MANIFEST = /^(package\.json|go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|pyproject\.toml)$/
 const SOURCE_FILE = /\.(py|rb|go|rs|php|java|cs|[jt]sx?|vue)$/
-/** Names of files that are meant to be in the project. Compose would make a folder in place of a missing one. */
+/**
+ * Names of configuration files and scripts, which should exist in the project: a missing one is not taken for data.
+ * Compose would create a folder in its place.
+ */
 const CONFIG_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
 const SCRIPTS_TARGET = /^\/docker-entrypoint/
 

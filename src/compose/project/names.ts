@@ -20,7 +20,10 @@ export function nameForPath(path: string, lengthMax: number): string {
   return [words, sha256Hex(path.normalize()).slice(0, HASH_LENGTH)].filter(part => part !== '').join('-')
 }
 
-/** Defines a volume that `up` adds. In a preview, its name carries the preview's mark, so it is removed with it. */
+/**
+ * Defines a volume that `up` adds. In a preview, the volume's name includes the preview's id, so that it is removed
+ * with the preview.
+ */
 export function volumeDefinition({ name }: StackModel, service: ServiceModel | undefined, key: string): VolumeModel {
   const preview = previewIdOf(service?.deploy?.labels)
   return preview === undefined ? {} : { name: withPreviewMark(`${name}_${key}`, preview) }

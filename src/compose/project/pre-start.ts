@@ -1,4 +1,7 @@
-/** Turns the steps of `pre_start` into jobs that their service waits for. */
+/**
+ * Turns each `pre_start` step into a separate service that must complete before its own service starts. "Job" here
+ * means such a service, not Swarm's job mode.
+ */
 import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import { faultAt } from '../convert/scope.ts'
 import type { InitContainerModel } from '../model-parts.ts'

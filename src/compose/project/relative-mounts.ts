@@ -63,8 +63,8 @@ export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose
 }
 
 /**
- * Decides what becomes of a mount, and reports why. `keep`: it is unchanged. `bind`: it stays a bind mount, pinned to
- * this computer. Undefined: it is refused.
+ * Decides what becomes of a mount, and reports why. A Shipment: its files are sent to the cluster. `keep`: it is
+ * unchanged. `bind`: it stays a bind mount, pinned to this computer. Undefined: it is refused.
  */
 export function decideMount(
   use: MountUse,
@@ -150,7 +150,7 @@ function isEmptyFolder(path: string): boolean {
 function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { root }: MountRules): readonly string[] {
   const escapingLinks = tree.entries.filter(({ name, target }) => {
     if (target === undefined) return false
-    // Other absolute targets are paths in the container.
+    // An absolute link target counts only if it points into the project. Any other is taken as a path in the container.
     if (/^(\/|[a-z]:)/i.test(target)) return isWithin(root, target)
     return posix.join(posix.dirname(name), target).split('/')[0] === '..'
   })
@@ -203,7 +203,10 @@ function remedyFor(purpose: Purpose, { mount, service, file, folder }: MountUse)
   )
 }
 
-/** The files to deploy in place of an override file. The main file alone often lacks the image. */
+/**
+ * The `-f` arguments to suggest for deploying without an override file: the main file, plus a production file if there
+ * is one, because the main file alone often lacks `image`.
+ */
 function withProduction(override: string, folder: string): string {
   const siblings = PRODUCTION_NAMES.map(name => override.replace(OVERRIDE_FILE, `.${name}$1`))
   const production = siblings.filter(file => existsSync(join(folder, basename(file)))).slice(0, 1)

@@ -212,8 +212,8 @@ export function withStoredFolders(model: StackModel, byName: ReadonlyMap<string,
 }
 
 /**
- * Adds an empty folder or file for each other mount of the service inside this one, such as a volume for uploads in a
- * folder of pages. The runtime cannot make them in a read-only mount.
+ * Adds an empty folder or file as the mount point of each of the service's mounts below `target`, such as an uploads
+ * volume inside a web root. The runtime cannot create mount points in a read-only mount.
  */
 function withMountPoints(
   entries: readonly TreeEntry[],

@@ -16,7 +16,11 @@ const GROUPS_MAX = 255
 const RECIPIENTS_SHOWN = 4
 const REMEDY = 'add one with "sops updatekeys", or let sops decrypt it, as by "x-command: sops decrypt FILE"'
 
-/** The key of a file's values. With key groups it is made from the shares of enough of them. @throws SopsFault */
+/**
+ * Decrypts the sops data key, which encrypts the file's values. With several key groups, it is rebuilt from the Shamir
+ * shares of enough groups.
+ * @throws SopsFault
+ */
 export async function dataKey(metadata: Metadata, identities: () => Promise<Identities>): Promise<Uint8Array> {
   const wrapped = wrappedKeys(metadata)
   const usable = wrapped.filter(({ type, recipient }) => type === 'age' && /^age1(pq1)?[^1]+$/.test(recipient))

@@ -5,7 +5,7 @@ import { parseDocuments } from '../load/yaml/parse-documents.ts'
 import { plainScalar } from '../load/yaml/plain-scalar.ts'
 import { isDate, isFloat } from '../load/yaml/tree.ts'
 
-/** Why a file cannot be decrypted. The message has no key and no decrypted value. */
+/** Why a file cannot be decrypted. The message never contains key material or a decrypted value. */
 export class SopsFault extends Error {}
 
 export type SopsNode = SopsMap | SopsList | SopsValue

@@ -80,7 +80,10 @@ export class AuditLog implements AuditBackend, AsyncDisposable {
   }
 }
 
-/** Callers choose these texts, and `docker events` prints them: line breaks or escapes could fake an entry. */
+/**
+ * Truncates text from an API client, and replaces control characters. `docker events` prints the text, so line breaks
+ * or escapes could fake an entry.
+ */
 function printable(text: string): string {
   // A copy, because a slice would keep the whole request in memory.
   return Buffer.from(text.slice(0, TEXT_LENGTH_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')).toString()

@@ -67,7 +67,10 @@ export class Callers {
   }
 }
 
-/** The audit log's `via`. It always names the listener, so that a header cannot fake a session of the daemon's gate. */
+/**
+ * The audit log's `via`: the listener, plus "+dashboard" if a header says so. The listener is always included, so that
+ * a client cannot use the header to pose as a session of the daemon's own gate.
+ */
 function viaOf({ headers }: IncomingMessage, listener: string): string {
   return headers[VIA_HEADER] === 'dashboard' ? `${listener}+dashboard` : listener
 }

@@ -6,7 +6,7 @@ import { serviceToJson } from '../../http/convert/service.ts'
 import { taskToJson } from '../../http/convert/task.ts'
 import type { SystemBackend } from '../../http/routes/system.ts'
 
-/** A host that founds or joins a cluster has more urgent work at first. */
+/** Delay before the warm-up, because a host that is creating or joining a cluster has more urgent work. */
 const DELAY_MS = 1000
 /** Later rounds run with the types that V8 has seen in earlier ones. */
 const ROUNDS = 10

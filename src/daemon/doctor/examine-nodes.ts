@@ -39,8 +39,9 @@ export function steadyTasks(before: readonly Task[], after: readonly Task[]): re
 }
 
 /**
- * The nodes that were on the network throughout. A node's version changes when it gets or loses its address there.
- * @param later the nodes after the probes, and the steady tasks
+ * The nodes that stayed on the network during the probes: those with a steady task on it, and those that reported it
+ * and whose version is unchanged. The version changes when a node gets or loses its address there.
+ * @param later the nodes as read after the probes, and the result of steadyTasks()
  */
 export function steadyNodes(
   { id, spec }: Network,

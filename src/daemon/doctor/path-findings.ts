@@ -34,7 +34,10 @@ export function pathFindings(network: ExaminedPaths): readonly NetworkFinding[] 
   return [...blockedPathFindings(network), ...mtuFindings(network), ...wrongChecksums(network), ...cutOffTasks(network)]
 }
 
-/** The addresses that did not answer this node's probes: `all` of them, only `large` packets, or only `tcp`. */
+/**
+ * This node's lost probes of one kind: `all` if an address answered nothing, `large` if only large packets were lost,
+ * `tcp` if only TCP was.
+ */
 function lostBy(network: ExaminedPaths, node: ExaminedNode, kind: LostPath['Kind']): readonly LostPath[] {
   return (node.examination.Networks.find(({ ID }) => ID === network.id)?.Lost ?? []).filter(({ Kind }) => Kind === kind)
 }
@@ -100,7 +103,10 @@ function blockedPathFindings(network: ExaminedPaths): readonly NetworkFinding[] 
   })
 }
 
-/** A host with a second interface for its tunnels has two addresses too, so NAT is only a likely cause. */
+/**
+ * Advice for a node whose data address differs from the one that the leader sees. NAT is only the likely cause: a host
+ * with a separate interface for its tunnels looks the same.
+ */
 function natRemedy({ tunnelPort, isEncrypted }: ExaminedPaths, node: ExaminedNode): string {
   const { name, dataAddress, seenAddress } = node
   if (dataAddress === '' || seenAddress === '' || dataAddress === seenAddress) return ''
@@ -113,7 +119,7 @@ function natRemedy({ tunnelPort, isEncrypted }: ExaminedPaths, node: ExaminedNod
 }
 
 function mtuFindings(network: ExaminedPaths): readonly NetworkFinding[] {
-  // Of two nodes that are equally likely, the same one is named for every network.
+  // Sort by name, so that of two equally suspect nodes the same one is blamed on every network.
   const byName = brokenPaths(network, 'large').toSorted((a, b) => a.from.name.localeCompare(b.from.name))
   return groupByFaultyNode(byName, () => 1).map(({ node, breaks }) => {
     const sizes = breaks.flatMap(({ from, to }) =>

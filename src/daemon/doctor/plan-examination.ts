@@ -21,7 +21,7 @@ export interface ClusterObjects {
 
 /** Up to this many nodes, each probes all others. */
 const ALL_PAIRS_MAX = 16
-/** Limit for tasks that a node probes on a network. */
+/** The most tasks per network that a node samples for probing. Its own tasks are probed in addition. */
 const TASKS_MAX = 64
 
 /**

@@ -15,9 +15,12 @@ import type { LoadSampler } from './load-sampler.ts'
 import { NodeSurvey, type AskNode, type SurveyListener } from './node-survey.ts'
 
 const HISTORIES_MAX = 10
-/** Up to this many nodes are queried directly, which is faster than waiting for two heartbeats. */
+/**
+ * Clusters of up to this many nodes count as small: all their nodes are queried directly, which is faster than waiting
+ * two heartbeats for the load to reach the leader.
+ */
 const FEW_NODES = 32
-/** Interval of reads until the nodes have begun to report. */
+/** How often the leader is polled while it still lacks the nodes' load reports. */
 const WARM_UP_POLL_MS = 2_500
 /** The history of more than FEW_NODES nodes is reused for this long. */
 const CACHE_MS = 60_000
@@ -177,7 +180,7 @@ export class ClusterLoad implements LoadBackend {
       if (task !== undefined) return task.nodeId === '' ? [] : [task.nodeId]
     }
     const ready = await this.#readyNodes(signal)
-    // Nodes also remember tasks that the managers have deleted.
+    // Ask every node, not only those with known tasks: nodes also keep samples of tasks that the managers have deleted.
     if (key === 'cluster' || range !== '1h' || ready.length <= FEW_NODES) return ready
     if (!key.startsWith('service:')) return []
     const used = new Set((await control.list('task', { service: [id] }, signal)).map(({ nodeId }) => nodeId))

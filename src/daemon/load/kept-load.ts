@@ -62,7 +62,10 @@ export class KeptLoad implements AsyncDisposable {
     }
   }
 
-  /** This host's share of each key that it has samples of. Any `node:` key means this host. */
+  /**
+   * This host's usage history for each key (`cluster`, `node:ID`, `service:ID`) that it has samples of. Any `node:` key
+   * means this host.
+   */
   async history(keys: readonly string[], range: KeptRange): Promise<Readonly<Record<string, LoadSeries>>> {
     const readers = keys.map(key => ({ key, meanOf: meanReader(key), means: [] as (Mean | undefined)[] }))
     const file = range === '24h' ? this.#day : this.#fortnight
@@ -83,7 +86,7 @@ export class KeptLoad implements AsyncDisposable {
     return Object.fromEntries(found.map(({ key, means }) => [key, seriesOf(means, key.startsWith('node:'))]))
   }
 
-  /** Writes what is in memory. The next daemon adds to the same steps. */
+  /** Writes the pending sums. After a restart, the daemon adds to the same time steps instead of overwriting them. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#write()
   }

@@ -62,7 +62,7 @@ export class LoadSampler {
         logger.debug('the load could not be sampled', { err })
       }
       await clock.sleep(Math.max(0, firstMs + (number + 1) * LOAD_INTERVAL_MS - clock.monotonicMs()), signal)
-      // A process that was stopped leaves a gap.
+      // If the daemon was suspended, skip the missed samples, which leaves a gap in the history.
       number = Math.max(number + 1, Math.round((clock.monotonicMs() - firstMs) / LOAD_INTERVAL_MS))
     }
   }

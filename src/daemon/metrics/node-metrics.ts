@@ -61,7 +61,8 @@ export class NodeMetrics {
       const { 'com.docker.swarm.service.name': service, 'com.docker.swarm.task.name': name = '' } =
         byId.get(task.taskId) ?? {}
       if (service === undefined) continue
-      // A task's id would make a new series at each restart. Tasks of global services have no slot.
+      // Label by slot, because a task id would start a new series at each restart. Tasks of global services have no
+      // slot number, and get 0.
       const slot = /\.(\d{1,10})\.[^.]+$/.exec(name)?.[1] ?? '0'
       this.#gauges.add('task_cpu_cores', { service, slot }, task.microCpus / 1e6)
       this.#gauges.add('task_memory_bytes', { service, slot }, task.memoryBytes)

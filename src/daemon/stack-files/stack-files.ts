@@ -62,7 +62,7 @@ function imageOf(spec: ServiceSpec | undefined): string | undefined {
   return spec?.TaskTemplate?.ContainerSpec?.Image
 }
 
-/** Drops the digest and the platforms of the earlier image. */
+/** Returns `spec` with the image and platforms of `edited`, which drops the running image's digest and platforms. */
 function withImageOf(edited: ServiceSpec, spec: ServiceSpec): ServiceSpec {
   const { TaskTemplate: task } = spec
   const ContainerSpec = { ...task?.ContainerSpec, Image: imageOf(edited) }

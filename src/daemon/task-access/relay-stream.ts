@@ -4,13 +4,13 @@ import type { RelayPart } from '../../api/generated/relay.ts'
 import { Pipe } from '../../base/async/pipe.ts'
 import type { NodeConnection } from '../../http/task-access/output-error.ts'
 
-/** Limit for outgoing parts in flight, of some 64 KiB each. */
+/** Limit for outgoing RelayPart messages in flight. Each carries a chunk of the stream, of some 64 KiB. */
 const WINDOW = 4
 /** Writes are buffered while a part is being sent, and then sent as one. */
 const WRITE_AHEAD_BYTES = 256 * 1024
 
 export interface RelayStreamOptions {
-  /** Opens the call: takes this side's parts, and returns the peer's. */
+  /** Opens the bidirectional streaming RPC: takes this side's messages, and returns the peer's. */
   readonly open: (parts: AsyncIterable<RelayPart>, signal: AbortSignal) => AsyncIterable<RelayPart>
   /** Delivers pending output after the stream is destroyed. Set on the answering side. */
   readonly lingers: boolean

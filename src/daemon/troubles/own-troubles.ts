@@ -6,9 +6,9 @@ import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/troubl
 import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
 
 const RESTARTS_MIN = 3
-/** A container that runs this long is restarted without a delay. */
+/** Shorter runs count as a crash loop. A container that runs this long is restarted without a delay. */
 const SHORT_RUN_MS = 10_000
-/** The delay before the third restart in a row. */
+/** The engine's backoff before the third restart in a row. A pause this long between runs indicates a crash loop. */
 const THIRD_DELAY_MS = 400
 
 export interface HostState {

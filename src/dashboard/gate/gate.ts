@@ -119,7 +119,10 @@ export class Gate implements AsyncDisposable {
     }
   }
 
-  /** Refuses DNS rebinding (by Host) and other pages (by Origin). Any port is accepted, for forwarded ones. */
+  /**
+   * Refuses DNS rebinding (by Host) and cross-origin requests (by Origin). Host may name any port, so that port
+   * forwarding works.
+   */
   #checkSite({ headers }: IncomingMessage): void {
     const { host = '', origin } = headers
     const { tlsServer, isBehindIngress = false } = this.#deps

@@ -63,7 +63,7 @@ class LocalSessions implements Sessions {
     if (onUsed === undefined) return undefined
     this.#tokens.delete(digestOf(token))
     onUsed()
-    // The daemon applies the rights of the gate's own connection.
+    // 'admin' grants nothing extra: the daemon authorizes each request by the role of the gate's own connection to it.
     const visitor: Visitor = { name: this.#name, role: 'admin', onEnd: () => () => {} }
     return { Key: this.#add(this.#keys, visitor), Name: visitor.name, Role: 'admin' }
   }

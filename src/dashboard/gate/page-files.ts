@@ -30,7 +30,10 @@ interface CachedFile {
   readonly compressed: Buffer
 }
 
-/** The page's folder of a checkout or a package. @param program path of the running script */
+/**
+ * Finds the directory of the dashboard's static files, in a checkout or an installed package.
+ * @param program path of the running script
+ */
 export function findPageFolder(program: string): string {
   const root = resolve(program).replace(/[\\/](deploy[\\/]bin|(dist|bundle)[\\/]src[\\/](cli|daemon))[\\/][^\\/]+$/, '')
   const built = join(root, 'dist/dashboard/page')

@@ -6,7 +6,10 @@ import type { Pass } from './gate.ts'
 
 /** Hop-by-hop headers (RFC 9110, 7.6.1), and Host, which names the gate. */
 const NOT_FORWARDED = /^(connection|keep-alive|proxy-.*|te|trailer|upgrade|expect|host)$/
-/** The daemon cannot set cookies for the gate's address, nor admit other origins. */
+/**
+ * Response headers that are dropped: hop-by-hop ones, and those with which the daemon could set cookies for the gate's
+ * address or allow other origins.
+ */
 const NOT_RETURNED = /^(connection|keep-alive|transfer-encoding|set-cookie|access-control-.*)$/
 
 /** Passes requests and WebSockets to the daemon of an API client, with their paths unchanged. */

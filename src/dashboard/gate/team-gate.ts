@@ -13,7 +13,10 @@ export interface KeyPair {
   readonly key: Buffer
 }
 
-/** The gate in the daemon: TLS only, and only under the names and addresses of its certificate. */
+/**
+ * The gate that the daemon runs. It requires TLS, and accepts only requests for a host name or address in its
+ * certificate.
+ */
 export class TeamGate {
   readonly gate: Gate
   readonly #server: Server

@@ -83,7 +83,7 @@ export class ClusterState {
     for (const [key, sample] of Object.entries(load?.latest ?? {})) this.#addSample(key, sample)
   }
 
-  /** Drops the samples of an earlier view. */
+  /** Drops all samples of resource usage, when the view that subscribed to them unsubscribes. */
   forgetLoad(): void {
     this.latest.clear()
     this.history.clear()

@@ -22,7 +22,7 @@ export interface Deployment {
   readonly message: string
 }
 
-/** Docker's message of a failed update, before the task's own error. */
+/** The prefix that Docker's message of a failed update puts before the task's own error. */
 const DOCKER_PREAMBLE = /^update [\w ]+ due to failure or early termination of task \w+: (task: )?/
 /** The Compose file's words for fields of the API. Others are only split into words. */
 const FIELD_NAMES: Readonly<Record<string, string>> = {

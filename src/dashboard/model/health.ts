@@ -4,7 +4,7 @@ import type { Task } from './cluster-state.ts'
 import type { Slot } from './overview.ts'
 import { duration, firstSentence, sentence, size, tagOf } from './format.ts'
 
-/** How long a task may be pending, or starting, before that is a fault even without a trouble. */
+/** How long a task may be pending, or starting, before it counts as stuck, even if the managers report no trouble. */
 const PENDING_GRACE_MS = 30_000
 const START_GRACE_MS = 300_000
 /** Troubles that say nothing about how well a service runs. */

@@ -20,8 +20,9 @@ export function withoutEscapes(text: string): string {
 }
 
 /**
- * Reads a filter: all words must be in the line, in any case, and none that begins with `-`. Not a regular expression,
- * which a shared link could use to hang the page.
+ * Builds a case-insensitive line filter: a line must contain every word or quoted phrase of the query, except those
+ * prefixed with `-`, which it must not contain. Regular expressions are not supported, because a shared link could use
+ * one to hang the page.
  */
 export function lineFilter(query: string, minLevel: Level): (text: string) => boolean {
   const words = [...query.toLowerCase().matchAll(/(-?)(?:"([^"]+)"|(\S+))/g)]

@@ -1,7 +1,7 @@
 import type { FoundLine, LogSearchMessage } from '../../features/kept-logs/model.ts'
 
 export const FOUND_MAX = 500
-/** In seconds; 0: all that is kept. */
+/** How far back a search looks, in seconds. 0 means no limit. */
 export const SEARCH_PERIODS = { '1h': 3_600, '24h': 86_400, '7d': 604_800, all: 0 } as const
 
 /** The parameters of a log search, as stored in the view's URL query. */
@@ -32,7 +32,7 @@ export function readSearch(query: URLSearchParams): LogSearch {
   }
 }
 
-/** Patterns run on the nodes, in linear time: a shared link cannot hang the page. */
+/** The API path of a log search. The nodes match patterns, in linear time, so a shared link cannot hang the page. */
 export function searchPath(
   { kind, name, text, as, period, until }: LogSearch,
   nowMs: number,

@@ -4,22 +4,25 @@ import { groupBy } from '../../base/group-by.ts'
 import type { ClusterState, Phase, Task } from './cluster-state.ts'
 import { serviceHealth, type Health, type HealthContext, type ServiceFacts } from './health.ts'
 
-/** A replacement has recovered when it has run this long; in a crash loop also twice as long as the last attempt. */
+/**
+ * A failed replica has recovered once its new task has run this long. In a crash loop, that task must also have run
+ * twice as long as the previous one.
+ */
 const RECOVERED_MS = 60_000
 const RECENT_FAILURE_MS = 600_000
 /** This many recent failures mean a crash loop. The replica then counts as serving only after STEADY_MS. */
 const LOOP_FAILURES_MIN = 2
 const STEADY_MS = 10_000
 
-/** A replica with its attempts, which users know as one task: `web.3`. */
+/** A replica, such as `web.3`. Its "attempts" are the successive tasks in its slot, which users see as one task. */
 export interface Slot {
   /** Identifies the slot across restarts, and in the URL of its page. */
   readonly key: string
   readonly name: string
   readonly service: ServiceRow
-  /** The newest attempt. */
+  /** The newest attempt that is meant to run and has not ended, or else the newest of all. */
   readonly task: Task
-  /** Newest first. */
+  /** Those that are meant to run and have not ended come first, then the others; each group newest first. */
   readonly attempts: readonly Task[]
   /** Failures of the service's present spec from which it has not recovered, newest first. */
   readonly failures: readonly Task[]

@@ -2,7 +2,10 @@ import type { Secret, Service, ServiceSpec } from '../../api/engine/swarm-json.t
 import { certificateSecretName } from '../../api/swarm/http/certificate-names.ts'
 import type { ServiceSummary } from './overview.ts'
 
-/** As in `shoal.backups`, `shoal.acme-account` and `certificate.shop.example.com`. */
+/**
+ * Name prefixes of the secrets that Shoal manages, such as `shoal.backups`, `shoal.acme-account` and
+ * `certificate.shop.example.com`.
+ */
 const MANAGED_PREFIXES = ['shoal.', certificateSecretName('')]
 
 /** A service that mounts a secret or config. */

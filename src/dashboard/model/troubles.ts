@@ -22,7 +22,7 @@ export interface TroubleGroup {
 
 /** Everything that needs an operator's attention, worst first. */
 export function groupTroubles({ services, nodes }: Overview, all: readonly TroubleJson[]): TroubleGroup[] {
-  // The managers keep a trouble listed for a while after its end.
+  // Hide `node-down` once the node is ready again: the managers still list a trouble for a while after it ends.
   const isOver = ({ Kind, Subject }: TroubleJson): boolean =>
     Kind === 'node-down' && nodes.get(Subject.ID)?.node.state === 'ready'
   const others = all.filter(trouble => !services.has(trouble.Subject.ID) && !isOver(trouble))

@@ -167,7 +167,10 @@ function Sidebar({ current }: { readonly current: string }): VNode {
   )
 }
 
-/** Names what is down on every page but the cluster's, whose headline does that. */
+/**
+ * A bar that names the services and nodes that are down. The cluster page omits it, because its headline reports the
+ * outage.
+ */
 function OutageBar(): VNode | null {
   const { troubleGroups } = useDashboard()
   const headline = outageHeadline(troubleGroups)

@@ -42,7 +42,7 @@ export function Mark({ phase }: { readonly phase: Phase }): VNode {
   return <span class={`mark ${phase}`} role="img" aria-label={phase} />
 }
 
-/** The class that turns the amber and purple of waiting and updating red while the service is down. */
+/** The CSS class for a service that is down. It shows waiting and updating in red instead of amber and purple. */
 export function outageClass(summary: ServiceSummary | undefined): string {
   return summary?.health.level === 'down' ? 'outage' : ''
 }

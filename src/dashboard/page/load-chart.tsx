@@ -15,7 +15,10 @@ interface ChartProps {
   readonly limit?: number
   readonly reserved?: number
   readonly isTall?: boolean
-  /** Formats a value. If set, charts of more than an hour also show their highest average. */
+  /**
+   * Formats a value. If set, charts of more than an hour, whose samples are averages, also show their highest sample as
+   * text.
+   */
   readonly print?: (value: number) => string
 }
 

@@ -111,7 +111,7 @@ async function updateConsumer(session: Session, { id }: Consumer, secret: Secret
 interface ValueDialogProps extends Children {
   readonly title: string
   readonly action: string
-  /** Gets the value in base64, and the other fields. */
+  /** Called with the secret's value in base64, and a function that reads the other fields by name. */
   readonly onSubmit: (data: string, field: (name: string) => string) => Promise<void>
 }
 

@@ -17,7 +17,10 @@ interface ServiceProps {
 
 type ServiceAction = 'scale' | 'pause' | 'resume' | 'restart' | 'rollback'
 
-/** Sends the version that was shown, so that another person's change is not overwritten. */
+/**
+ * Runs an action on a service. It sends the object version that the page shows, so that another person's change is not
+ * overwritten.
+ */
 async function act(
   { session }: Dashboard,
   { id, version }: ServiceRow,

@@ -8,7 +8,7 @@ export function storedSession(): Session | undefined {
   return (JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null) ?? undefined
 }
 
-/** Whether the address has a link's token after `#`, and not a view. */
+/** Whether the URL fragment holds the token of a sign-in link, rather than the path of a view. */
 export function hasToken(): boolean {
   return /^#[^/]/.test(location.hash)
 }

@@ -120,7 +120,10 @@ export function RemoveStack({ stack: { name, services }, follow }: RemoveProps):
   return <Button onClick={() => void review().catch((error: Error) => showNotice(error.message, true))}>Remove…</Button>
 }
 
-/** Throws while a job of the stack runs, because a deployment could interrupt a migration. The CLI waits instead. */
+/**
+ * Throws while the stack runs a one-shot Compose service (a "job" of `shoal up`), because a deployment could interrupt
+ * a migration. The CLI waits instead.
+ */
 export async function refuseWhileJobRuns(session: Session, stack: string): Promise<void> {
   const [services, tasks] = await Promise.all([
     request(session, 'GET', withStackFilter('/services', stack)),

@@ -58,7 +58,7 @@ export function TroubleLine({ title, isSevere, figure, reason, note, isOpen, chi
 
 /** Renders a sentence, and formats the commands in backticks or quotation marks as code. */
 export function Prose({ text }: { readonly text: string }): VNode {
-  // A capital letter would change a command, or a user's name.
+  // Text that starts with `shoal` or `docker` is not capitalized, because that word is a command or a user name.
   const parts = (/^(shoal|docker) /.test(text) ? text : sentence(text)).split(
     /[`"]((?:shoal|docker|journalctl) [^`"]+)[`"]/,
   )
@@ -93,7 +93,7 @@ interface DetailsProps extends Children {
 export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsProps): VNode {
   const { nowMs, troubleGroups } = useDashboard()
   const { title, isSevere, figure, reason, troubles, summary } = group
-  // The managers list a lost node in place of the services that wait for it.
+  // The managers report a down node, but not the services that wait for it, so the node's trouble explains those.
   const lostNodeGroup = troubleGroups.find(
     other => other.class === 'node-down' && other.troubles[0]?.Subject.ID === summary?.health.lostNodeId,
   )

@@ -9,7 +9,7 @@ import { ROUTE_RULES, type RouteRule } from './route-rules.ts'
 
 /** The client left before the answer, so the change may or may not have happened. The number is nginx's. */
 const CLIENT_GONE = 499
-/** Query parameters that name the object of a route without one in its path. */
+/** Query parameters that give the object's name for the audit log, if the request's path and body do not. */
 const NAMING_PARAMETERS = ['name', 'container', 'fromImage', 'repo', 't']
 /** Routes that change nothing with `?plan=1`. */
 const PLANNING_ROUTES = ['POST /shoal/stacks/{name}/file', 'POST /shoal/stacks/{name}/rollback']

@@ -66,7 +66,9 @@ function clusterRoutesWith({ control, clock, random }: DeployerDeps): readonly R
   ]
 }
 
-/** Routes whose ordinary answer is checked or cut down. */
+/**
+ * Routes that keep their ordinary handler for deployers, in a wrapper that checks the scope or filters the response.
+ */
 const RESTRICTING_WRAPPERS: Readonly<
   Record<string, (request: ApiRequest, handler: Handler, control: ControlBackend) => Promise<Reply>>
 > = {

@@ -7,7 +7,10 @@ import * as views from './views.ts'
 export interface RouteRule {
   /** The least role that may call the route. */
   readonly role: Role | 'anyone'
-  /** Deployers may call it too. Its handler confines them to `scopeOf(request)`, and no view applies. */
+  /**
+   * Deployers may also call the route. Its handler limits them to their stacks (`scopeOf(request)`), and `view` is not
+   * applied for them.
+   */
   readonly isScoped?: true
   /** The route's name in the audit log. If absent, only refusals are recorded. */
   readonly action?: string
@@ -25,7 +28,9 @@ export interface RouteRule {
   readonly isName?: (text: string) => boolean
 }
 
-/** A route that brings its rule along, as those of features do. */
+/**
+ * A route that carries its own access rule instead of having one in ROUTE_RULES. Features define their routes this way.
+ */
 export interface RuledRoute extends Route {
   readonly rule: RouteRule
 }
@@ -210,7 +215,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /plugins/{name...}/set': admin('plugin set'),
   'DELETE /plugins/{name...}': admin('plugin remove'),
 
-  // Not supported: they change nothing.
+  // Checkpoints are not supported, so these routes change nothing and have no audit action.
   'GET /containers/{id}/checkpoints': ADMIN,
   'POST /containers/{id}/checkpoints': ADMIN,
   'DELETE /containers/{id}/checkpoints/{checkpoint}': ADMIN,

@@ -88,7 +88,10 @@ export const STACK_DIFF = keep('Name From To', {
   Changes: each(keep('Kind Name Action', { Fields: each(fieldChange) })),
 })
 
-/** A changed field keeps its values only if they are public. Other paths are cut before the keys that users choose. */
+/**
+ * Filters one changed field of a stack diff. Only the image and the replica count keep their values. Other fields keep
+ * just their path, cut off before user-chosen keys such as variable names.
+ */
 function fieldChange(value: unknown): unknown {
   const path = String((value as Fields)['Path'])
   if (path === 'TaskTemplate.ContainerSpec.Image' || path === 'Mode.Replicated.Replicas') return value
@@ -124,7 +127,10 @@ export function auditEntry(value: unknown): unknown {
   return isAboutHidden((value as Fields)['Action']) ? { ...(value as Fields), Object: '' } : value
 }
 
-/** @param action a name such as "volume create", or the route of a refused read */
+/**
+ * Whether an audit entry concerns a kind of object whose names are hidden from roles below admin.
+ * @param action a name such as "volume create", or the route of a refused read
+ */
 function isAboutHidden(action: unknown): boolean {
   return /^(volume|image|plugin|machine) |\/(volumes|images|plugins|distribution|backups)\b/.test(String(action))
 }

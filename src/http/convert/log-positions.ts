@@ -14,7 +14,7 @@ export class LogPositions {
     return this.#last.size === 0
   }
 
-  /** Records the line. Returns false if it was seen before. */
+  /** Records the line. Returns false if it counts as a repeat, as does any line older than the last of its stream. */
   isNew(line: EncodedLine): boolean {
     // Timestamps are RFC 3339 in UTC with nine decimals, so the texts compare as times do.
     const { timestamp } = line

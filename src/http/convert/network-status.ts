@@ -12,7 +12,7 @@ import {
 } from '../../base/ip-address.ts'
 import type { ClusterObjects } from './network-services.ts'
 
-/** The largest double below 2^64, which clients parse as a 64-bit integer. */
+/** The cap on address counts, which clients parse as 64-bit integers: the largest double below 2^64. */
 const COUNT_MAX = 18_446_744_073_709_549_568
 
 export interface NetworkStatus {

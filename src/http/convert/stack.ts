@@ -130,7 +130,7 @@ function changesToJson(changes: readonly StackChange[]): Pick<StackPlan, 'HasCha
 export function stackChangeToJson(change: StackChange): StackChangeJson {
   const { kind, action, name, restarts, placements, problems, volumes, dataChanged } = change
   const what = kind === 'service' ? 'Secrets and configs' : 'Data'
-  // Config data is shown here, but not in revisions.
+  // Changed config data is shown if the change includes it, as in a plan. A diff of revisions has no config data.
   const isShown = kind === 'config' && (change.after?.config?.data.length ?? 0) > 0
   const hidden = isShown || !dataChanged ? [] : [{ Path: what, Before: '(hidden)', After: '(hidden, other)' }]
   return {

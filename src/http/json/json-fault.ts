@@ -18,8 +18,8 @@ const KEY = 'looking for beginning of object key string'
 class Fault extends Error {}
 
 /**
- * Explains a JSON syntax error with the message of Go's decoder, which Docker's clients and tests match. Only for texts
- * that the parser refused, with a bounded depth, because it recurses.
+ * Explains a JSON syntax error with the message of Go's decoder, which Docker's clients and tests match. Call it only
+ * for text that JSON.parse() rejected, and check the nesting depth first, because this function recurses.
  */
 export function jsonFault(text: string): string {
   try {

@@ -3,7 +3,10 @@ import { jsonFault } from './json-fault.ts'
 
 /** Far above real use, which is below 20. Much deeper values cannot be serialized again. */
 export const JSON_DEPTH_MAX = 1000
-/** Names and list items in one value: far above real use, and read in less than half a second (D-821). */
+/**
+ * Maximum total of object members and array items in a document. Far above real use, yet parsed in less than half a
+ * second (D-821).
+ */
 export const JSON_ITEMS_MAX = 50_000
 
 const [QUOTE, BACKSLASH, COMMA] = [0x22, 0x5c, 0x2c]

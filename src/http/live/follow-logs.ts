@@ -13,7 +13,7 @@ import { RETRY_MS } from './shared-watch.ts'
 
 /** Maximum length of a log line; longer ones are truncated. */
 const LINE_BYTES_MAX = 16 * 1024
-/** A change of leader breaks the stream once or twice, which is not worth an error. */
+/** Consecutive stream failures that are not reported to the page, because a change of leader causes one or two. */
 const QUIET_FAILURES = 2
 /** A stream that lasted this long resets the failure count. */
 const STEADY_MS = 10_000

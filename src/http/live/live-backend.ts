@@ -1,7 +1,10 @@
 import type { LiveInfo, LoadMessage, LoadRequest, RowChanges } from '../../api/dashboard/live.ts'
 import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
 
-/** Sources of `GET /shoal/live`: this host's manager, or its agent on a worker. Streams are for the present role. */
+/**
+ * The data source of `GET /shoal/live`: this host's manager, or its agent on a worker. A stream uses the source for the
+ * node's role at the time it is opened.
+ */
 export interface LiveBackend {
   info(): Omit<LiveInfo, 'nowMs'>
   /**

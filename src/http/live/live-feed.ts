@@ -73,7 +73,7 @@ const TOTAL_MAX_BY_ROLE: Readonly<Record<Role, number>> = {
 export class PageQuota {
   readonly #open: string[] = []
 
-  /** Reserves a page. @returns the reservation, which disposal releases, or the reason for a refusal */
+  /** Counts one more open page. @returns a reservation to dispose when the page closes, or the reason for a refusal */
   take(role: Role, name: string): Disposable | string {
     const person = `${role} ${name}`
     const pagesOfPerson = this.#open.filter(each => each === person).length

@@ -43,7 +43,7 @@ export class LogSender implements Disposable {
     this.sendSoon()
   }
 
-  /** Sends a message even without lines. */
+  /** Schedules a message after CHANGE_BATCH_MS, even if there are no lines. Does nothing while one is being sent. */
   sendSoon(): void {
     if (!this.#isSending && !this.#isClosed) this.#timer ??= this.#clock.after(CHANGE_BATCH_MS, () => void this.#send())
   }

@@ -26,7 +26,11 @@ export class RowTable {
     return this.#whole
   }
 
-  /** @returns a LiveMessage with what really changed, also for a `reset`; undefined if nothing did */
+  /**
+   * Applies changes to the table.
+   * @returns a LiveMessage with only the differences, even if `changes` is a full snapshot (`reset`); undefined if
+   * there are none
+   */
   apply(changes: RowChanges): string | undefined {
     const removed: string[] = []
     const fields = KINDS.map(kind => listField(kind, this.#put(kind, changes, removed)))

@@ -20,7 +20,9 @@ const SCALE = object({ Version: 'integer', Replicas: 'integer' })
 const ROLLBACK = object({ Version: 'integer', To: 'string' })
 const AVAILABILITY = object({ Version: 'integer', Availability: 'string' })
 const AVAILABILITIES: readonly unknown[] = ['active', 'pause', 'drain']
-/** Attempts of an action without a version, while others change the object. */
+/**
+ * Maximum attempts of an action that conflicts with concurrent updates. Only requests without a `Version` are retried.
+ */
 const TRIES_MAX = 5
 
 interface Action<K extends 'service' | 'node'> {
@@ -33,7 +35,7 @@ interface Action<K extends 'service' | 'node'> {
   readonly describe: (object: ControlObjects[K]) => string
 }
 
-/** Narrow changes that need no spec from the client. */
+/** Routes for single actions on a service or node, such as scale or drain, for which the client sends no spec. */
 export function actionRoutes(backend: ActionsBackend): readonly Route[] {
   const onService = (name: 'pause' | 'resume' | 'restart', change: Action<'service'>['change']): Route =>
     route('POST', `/shoal/services/{id}/${name}`, async request => {

@@ -34,7 +34,10 @@ export interface OtherManagers {
   readonly clock: Clock
 }
 
-/** @param others absent: only this host's entries */
+/**
+ * The route that reads the audit log.
+ * @param others access to the other managers' logs; if absent, only this host's entries are returned
+ */
 export function auditRoutes(audit: Pick<AuditBackend, 'newest'>, others?: OtherManagers): readonly Route[] {
   return [
     route('GET', '/shoal/audit', async request => {

@@ -27,7 +27,7 @@ export class ClusterVolumes {
     request: ApiRequest,
     filters: Filters,
   ): Promise<{ Volumes: readonly Volume[]; Warnings: readonly string[] }> {
-    // Scripts remove what `dangling` lists, and an unused cluster volume is no leftover of this host.
+    // The `dangling` filter never matches cluster volumes: scripts remove what it lists, to clean up only this host.
     if (filters['dangling'] !== undefined) return { Volumes: [], Warnings: [] }
     try {
       const fitsName = namePatterns(filters['name'])

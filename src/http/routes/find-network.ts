@@ -68,7 +68,10 @@ async function attempt<T>(call: Promise<T>): Promise<Attempt<T>> {
 }
 const EXPECTED: readonly ShoalError['kind'][] = ['not-found', 'unavailable', 'deadline-exceeded']
 
-/** The host keeps its part of a removed network until the last container stops, but the name is free at once. */
+/**
+ * Whether `own` is left over from a removed swarm network. The host keeps it until its last container stops, but its
+ * name is free at once.
+ */
 function isRemoved(own: Network | undefined, { failure }: Attempt<SwarmNetwork>): boolean {
   return failure?.kind === 'not-found' && own?.Scope === 'swarm'
 }

@@ -14,7 +14,7 @@ const HISTORIES_MAX = 10
  */
 export type OwnLoad = (keys: readonly string[], range: LoadRange) => Promise<NodeLoadAnswer>
 
-/** Shoal extension: LoadMessages as JSON lines, for scripts. */
+/** Shoal extension: streams resource usage as JSON lines of LoadMessage, for scripts. */
 export function loadRoutes(backend: LoadBackend): readonly Route[] {
   return [
     route('GET', '/shoal/load', ({ query, signal }): Reply => {
@@ -24,7 +24,7 @@ export function loadRoutes(backend: LoadBackend): readonly Route[] {
   ]
 }
 
-/** A node's own load, for managers. */
+/** The route through which managers read this node's resource usage. */
 export function nodeLoadRoute(answer: OwnLoad): Route {
   return route('GET', '/shoal/load', async ({ query }) =>
     json(await answer(query.all('history').slice(0, HISTORIES_MAX), rangeOf(query))),

@@ -8,7 +8,7 @@ const TASKS_MAX = 10_000
 /** How long tasks stay cached after a stream ends, for clients that read slowly, as through a pager. */
 const KEPT_MS = 300_000
 
-/** One log stream's part in LoggedTasks. Dispose it when the stream ends. */
+/** The handle through which one log stream adds its tasks to the LoggedTasks cache. Dispose it when the stream ends. */
 export interface LogReader extends Disposable {
   /** Called before a line with this context is sent. */
   note(context: LogContext): void
@@ -51,7 +51,10 @@ export class LoggedTasks {
     }
   }
 
-  /** The task as it was when its first line was sent, if a reader has yet to ask for it. */
+  /**
+   * Uses up one reader's cached lookup. Returns the task as it was when its first line was sent, or undefined if no
+   * lookup is left.
+   */
   take(id: string): Promise<Task> | undefined {
     const entry = this.#expire(id)
     entry?.readers.shift()

@@ -43,7 +43,7 @@ export interface LoadedStackFile {
   readonly warnings: readonly string[]
 }
 
-/** Compose files as text. Created in src/daemon. */
+/** Converts between stacks and the text of Compose files. Created in src/daemon. */
 export interface StackFilesBackend {
   /** Exports the running stack as a Compose file. @throws ShoalError `no-such-stack` (not-found) */
   write(name: string, signal: AbortSignal): Promise<string>

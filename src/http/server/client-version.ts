@@ -15,7 +15,10 @@ const TAKES_ANY_VERSION = /^(docker-sdk-python\/[0-7]\.|docker-compose\/1\.|ansi
 export interface ClientVersion {
   /** Fields added up to this version are in the response. */
   readonly version: ApiVersion
-  /** Fields removed up to this version are not in the response (D-777). */
+  /**
+   * The version that the client's code is assumed to be written for, which may be older than `version`. Fields removed
+   * up to this version are not in the response (D-777).
+   */
   readonly writtenFor: ApiVersion
 }
 

@@ -4,7 +4,7 @@ import { descriptorOf, type LentBody } from '../../base/descriptors.ts'
 import { parserBufferOf } from '../../base/node-internals.ts'
 import { startReading, stopReading } from './lend-socket.ts'
 
-/** The requests besides PUT that carry one archive. */
+/** Paths of the POST requests whose body is a single archive. PUT requests count as archive uploads on any path. */
 const POSTED_ARCHIVE = /^(\/v[\d.]+)?\/(build|images\/create)(\?|$)/
 
 const CR = 13
@@ -46,7 +46,7 @@ export function lendBody(
   const { socket } = incoming
   const fd = descriptorOf(socket)
   if (fd === undefined || incoming.complete || response.headersSent) return undefined
-  // Each read() passes the bytes on, from the connection to the request and from there to the body.
+  // Drain the bytes that are already buffered: from the socket into `incoming`, and from there into `body`.
   stopReading(socket)
   while (incoming.read() !== null);
   const contents: Buffer[] = []
@@ -62,7 +62,8 @@ export function lendBody(
   response.setHeader('Connection', 'close')
   socket.removeAllListeners('data')
   socket.removeAllListeners('end')
-  // The client may still send after a refusal: closing at once would lose the answer. drainRest() limits the time.
+  // Only half-close after the response: the client may still be uploading after an error, and a full close would lose
+  // the response. drainRest() limits the wait.
   socket.destroySoon = () => {
     socket.end()
   }

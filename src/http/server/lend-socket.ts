@@ -49,7 +49,10 @@ async function lend(socket: Socket, stream: Duplex & DescriptorTaker): Promise<v
   if (!socket.destroyed && !socket.writableEnded) socket.pipe(stream)
 }
 
-/** Leaves further bytes in the kernel. Returns those that were read already. */
+/**
+ * Stops reading the socket, so that further bytes stay in the kernel's buffer. Returns the bytes that Node has already
+ * buffered.
+ */
 export function stopReading(socket: Socket): Buffer {
   socket.pause()
   const rest = (socket.read() as Buffer | null) ?? Buffer.alloc(0)

@@ -8,7 +8,10 @@ export const CLOSE_INTERNAL_ERROR = 1011
 export const CLOSE_TRY_LATER = 1013
 /** A close frame has room for 123 bytes of reason. */
 const REASON_BYTES_MAX = 123
-/** Maximum pending writes. Senders await theirs, so only a client that sends without reading reaches it. */
+/**
+ * Maximum pending writes; one more terminates the connection. Callers await send(), so only a client that sends, for
+ * example pings, without reading reaches the limit.
+ */
 const UNSENT_MAX = 16
 /** TCP keepalive: finds a client that has vanished while there was nothing to send. */
 const KEEPALIVE_MS = 30_000

@@ -113,7 +113,10 @@ async function requestFor(route: Route, request: ApiRequest, id: string): Promis
   }
 }
 
-/** A node that was not upgraded yet refuses newer versions in the path, but ignores them in a header. */
+/**
+ * The path prefix and header that carry the API version of a forwarded request. The path gets a version that all nodes
+ * accept. The client's goes in the header, because an older node refuses a newer version in the path, but not there.
+ */
 function versionFor({ version, writtenFor }: ApiRequest): { readonly prefix: string; readonly headers: Headers } {
   // This client still reads fields that its version has removed. A request without a version gets them.
   if (!isSameVersion(version, writtenFor)) return { prefix: '', headers: {} }

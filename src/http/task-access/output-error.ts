@@ -7,7 +7,7 @@ const OUTPUT = /^application\/vnd\.docker\.(raw|multiplexed)-stream/
 
 /** A connection to another node that can report its failure within a container's output. */
 export interface NodeConnection extends Duplex {
-  /** Formats an error as the last output. Absent: reading fails. */
+  /** Formats a connection error as the last chunk of output. If absent, the stream fails with the error instead. */
   formatError?: (error: unknown) => Buffer
 }
 

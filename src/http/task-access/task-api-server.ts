@@ -28,7 +28,7 @@ export interface TaskApiDeps extends Pick<Backends, 'containers' | 'execs' | 'ev
   readonly nodeId: string
   /** Whether the container belongs to a task that the managers assigned to this node. */
   readonly isOfTask: (containerId: string) => boolean
-  /** Called before each request; throws the error to answer with. */
+  /** Called before each request for container data. Throws if managers may not access this node's tasks. */
   readonly guard: () => void
   /** Checks this node's networks. Not subject to `guard`, because the result has no container data. */
   readonly examine?: Examine | undefined
@@ -104,7 +104,7 @@ async function* filtered<T>(values: AsyncIterable<T>, isWanted: (value: T) => bo
   for await (const value of values) if (isWanted(value)) yield value
 }
 
-/** Execs whose ids include the node's. */
+/** Wraps the exec backend so that exec ids have the node's id appended. */
 function withNodeInIds(execs: ExecsBackend, nodeId: string): ExecsBackend {
   return {
     create: async (ref, config) => ({ Id: execIdWithNode((await execs.create(ref, config)).Id, nodeId) }),

@@ -11,9 +11,15 @@ const SHELLS = ['bash', 'sh']
 const USUAL_FOLDERS = ['/bin', '/usr/bin', '/usr/local/bin']
 /** Input that may wait for the shell before the connection is paused. */
 const INPUT_BYTES_MAX = 1024 * 1024
-/** Longest pause of the connection, because a disconnect is not noticed while it is paused. */
+/**
+ * The terminal fails if unread input keeps its connection paused this long, because a disconnect is not noticed while
+ * it is paused.
+ */
 const INPUT_STALL_MS = 20_000
-/** The end of the output and the exit code come on two connections to the monitor, in either order. */
+/**
+ * The exit code is polled for, because it may arrive after the output has ended: the two use separate connections to
+ * the container's monitor.
+ */
 const EXIT_POLL_MS = 20
 const EXIT_POLLS_MAX = 250
 
@@ -27,7 +33,7 @@ export interface ShellDeps extends Pick<Backends, 'containers' | 'execs'> {
 /** Sends the last message of a terminal, and closes its connection. */
 export function endTerminal(client: Duplex, last: TerminalMessage): void {
   if (client.writable) client.end(JSON.stringify(last))
-  // The client's close frame may wait behind input.
+  // Discard further input, because the client's close frame may be queued behind it.
   client.unpipe().removeAllListeners('data').resume()
 }
 

@@ -19,7 +19,7 @@ export interface AdoptDeps {
   readonly signal: AbortSignal
   /** Prints a line for the user. */
   readonly report: (line: string) => void
-  /** Time for services to start, and to stop beyond their grace period. */
+  /** How long to wait for services to start or stop. For a stop, their grace period is added. */
   readonly timeoutMs: number
   /** Headers with the user's credentials for the registry of an image; none if they are not to be sent. */
   readonly registryHeaders: (image: string) => Promise<Readonly<Record<string, string>>>

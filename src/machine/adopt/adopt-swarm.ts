@@ -20,7 +20,7 @@ import { recordDockerRoots } from './steps/copy-volumes.ts'
 import { measureDisk, readStickyVolumes, survey, type DiskState, type Survey } from './survey.ts'
 
 export interface Selection {
-  /** Names of stacks, or of services without one; empty: all. */
+  /** Names of stacks, or of services that are in no stack. Empty selects all. */
   readonly stacks: readonly string[]
   /** Show the plan and change nothing. */
   readonly isCheck: boolean
@@ -141,7 +141,8 @@ async function adoptGroup(clusters: Clusters, planned: Move, deps: AdoptDeps): P
     const message = `${titleOf(planned)} could not be prepared, and this run has not stopped it: ${messageOf(cause)}`
     throw new ShoalError('failed-precondition', 'adopt-failed', message, { cause })
   }
-  // Earlier moves and the images took time, in which tasks may have moved to other nodes, or specs changed.
+  // Plan again: while earlier groups moved and images were copied, tasks may have moved to other nodes, or specs
+  // changed.
   const state = await survey(clusters)
   const move = planMoves(state, []).find(
     ({ services }) => specFingerprint(services) === specFingerprint(planned.services),

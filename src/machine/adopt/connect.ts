@@ -8,7 +8,8 @@ import { inParallel, refusal } from './requests.ts'
 export type DockerSwarm = Omit<Clusters, 'shoal'>
 
 /**
- * Uses dockerd's own API version: it refuses newer ones, and leaves fields of a spec out of its answers to older ones.
+ * Returns the host with its Docker client set to dockerd's own API version. dockerd refuses newer versions, and omits
+ * some spec fields for older ones.
  */
 export async function negotiateApiVersion(host: AdoptHost): Promise<AdoptHost> {
   const { ApiVersion = '', Components } = await host.docker.withVersion('').get('/version')

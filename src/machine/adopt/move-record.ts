@@ -55,7 +55,7 @@ export function parseRecord(config: Config): MoveRecord {
 
 export async function createRecord(docker: ApiClient, content: MoveContent, state: MoveState): Promise<MoveRecord> {
   const { ID } = await docker.post('/configs/create', {
-    // Unique names make the second of two simultaneous runs fail here.
+    // Two simultaneous runs derive the same name, so the second fails here: config names must be unique.
     Name: `shoal-adopt-${content.services.map(({ id }) => id).sort()[0] ?? ''}`,
     Labels: { [STATE_LABEL]: JSON.stringify(state) },
     Data: Buffer.from(JSON.stringify({ format: FORMAT, ...content })).toString('base64'),
@@ -64,8 +64,8 @@ export async function createRecord(docker: ApiClient, content: MoveContent, stat
 }
 
 /**
- * Compare-and-swap on the config's version. Each run begins with one, so an earlier run still in progress fails at its
- * next phase, before it starts anything.
+ * Updates the move's state by compare-and-swap on the config's version. A run that resumes a move calls this first, so
+ * an earlier run still in progress fails at its next phase, before it starts anything.
  */
 export async function updateRecord(
   docker: ApiClient,

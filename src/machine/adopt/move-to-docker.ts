@@ -47,7 +47,7 @@ async function initialReturnState(
   move: Move & { readonly record: MoveRecord },
 ): Promise<Partial<MoveState>> {
   const { phase, nodes } = move.record
-  // Shoal has not started anything, and its copies may be incomplete.
+  // Skip copying the volumes back: Shoal has not started anything, and its copies may be incomplete.
   if (phase === 'stopping') return { phase: 'restarting' }
   if (phase === 'starting') return { phase: 'returning' }
   if (phase !== 'adopted') return {}
@@ -56,7 +56,8 @@ async function initialReturnState(
   const sticky = await readStickyVolumes(shoal)
   const current = Object.entries(nodes).map(([name, before]) => {
     const id = state.services.find(({ Spec }) => Spec?.Name === name)?.ID ?? name
-    // A volume moves also while its service has no task.
+    // Without running tasks, use the location of the sticky volumes, which can move even while their service has no
+    // task.
     const volumes = move.services.find(service => service.name === name)?.volumes ?? []
     const primaryCopies = sticky.filter(({ Name, Secondary }) => volumes.includes(Name) && Secondary !== true)
     const hasTasks = runningTasks(state.tasks, id).length > 0

@@ -40,7 +40,8 @@ export async function setUpShoal(
   deps: MachineDeps,
 ): Promise<string | undefined> {
   let { clusterName } = options
-  // Without a name, addMachines would join the hosts to the only cluster that this user knows.
+  // A new cluster needs an unused name. Without a name, addMachines() would join the hosts to an existing cluster if
+  // the user has exactly one.
   if ((await findShoal(hosts.map(adoptHostOf))) === undefined) {
     clusterName ??= DEFAULT_CLUSTER_NAME
     if (new KnownMachines(deps.environment).membersOf(clusterName).length > 0)

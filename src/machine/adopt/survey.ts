@@ -46,7 +46,7 @@ export interface Survey {
 export interface DiskState {
   /** On the file system of Shoal's data root. */
   readonly freeBytes: number
-  /** By volume name; `elsewhere`: its `_data` is a symbolic link or a mount point. */
+  /** Size in bytes by volume name, or `elsewhere` if the volume's `_data` is a symbolic link or a mount point. */
   readonly volumes: ReadonlyMap<string, number | 'elsewhere'>
 }
 

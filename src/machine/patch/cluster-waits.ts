@@ -34,7 +34,8 @@ function isIgnored({ ID, Kind }: Pick<TroubleJson, 'ID' | 'Kind'>, ignored: read
 /** Why no further node may be taken out of service now, a line each. */
 export async function findBlockers(api: ApiClient, ignored: readonly string[]): Promise<readonly string[]> {
   const nodes = await api.get('/nodes')
-  // An interrupted patch keeps the pinned services of its node down, and only its next run brings them back.
+  // Missing replicas do not block while a node's patch is unfinished: services pinned to that node stay down until the
+  // patch is resumed.
   const isPatching = nodes.some(({ Spec }) => Spec?.Labels?.[PATCH_LABEL] !== undefined)
   const expected = ['patch-unfinished', ...(isPatching ? ['replicas-missing'] : [])]
   const open = (await readTroubles(api)).Troubles.filter(
@@ -48,7 +49,10 @@ export async function findBlockers(api: ApiClient, ignored: readonly string[]): 
     .map(node => `${nameOfNode(node)} is not ready (node-down/${node.ID ?? ''})`)
 }
 
-/** The services not to wait for if an open trouble is ignored: its subject, and all that already lack tasks. */
+/**
+ * The ids of the services not to wait for. Empty unless an open trouble is ignored; then the subjects of such troubles,
+ * and all services that are already under-replicated.
+ */
 export async function findExcused(api: ApiClient, ignored: readonly string[]): Promise<WaitDeps['excused']> {
   const troubles = (await readTroubles(api)).Troubles.filter(each => !each.IsEvent && isIgnored(each, ignored))
   const underReplicated = troubles.length === 0 ? [] : await underReplicatedServices(api)

@@ -24,7 +24,11 @@ export class NodeMark {
     this.#mark = mark
   }
 
-  /** Pauses the node, unless it is drained. @throws ShoalError `machine-problems` if another node is being patched */
+  /**
+   * Locks the node for this run, taking over an earlier run's lock, and sets its availability to `pause` unless it is
+   * drained.
+   * @throws ShoalError `machine-problems` if another node is being patched
+   */
   static async take(link: ClusterLink, nodeId: string): Promise<NodeMark> {
     // Use the cluster's clock, because the managers compute the label's age with it.
     const sinceMs = Date.parse((await link.get('/info')).SystemTime ?? '')
@@ -65,7 +69,7 @@ export class NodeMark {
     await this.#change('drain')
   }
 
-  /** Gives the node its availability back. */
+  /** Removes the lock label, and restores the node's original availability. */
   async release(): Promise<void> {
     await this.#change('release')
   }

@@ -27,7 +27,10 @@ export interface PatchOptions {
   readonly ignored: readonly string[]
   /** Timeout for a drain, and for the services to regain all their tasks. */
   readonly timeoutMs: number
-  /** Asked when something would stop during a reboot: before the first change, if the plan shows it. */
+  /**
+   * Asks the user to accept the outages of a reboot. Called before the first change for planned reboots, and later if
+   * an update needs an unplanned one.
+   */
   readonly confirm: () => Promise<boolean>
 }
 
@@ -80,7 +83,8 @@ async function patchCluster(
   if (chosen.length === members.length)
     for (const node of nodes.filter(each => machineOf(each) === undefined))
       deps.report(nameOfNode(node), 'plan', 'left out: it is no machine here; "shoal machine add" makes it one')
-  // An unfinished node is out of service already, and may be the cause of the troubles.
+  // Skip the check for troubles when resuming an interrupted patch: its node is already out of service, and may be
+  // causing them.
   const blockers = unfinished.length > 0 ? [] : await link.try(api => findBlockers(api, options.ignored))
   if (blockers.length > 0)
     throw machineProblem(
@@ -124,7 +128,8 @@ async function patchInTurn(patches: readonly Patch[], unfinished: readonly Known
     const patch = next && left.get(resumed ?? next)
     if (patch === undefined) return
     if (resumed === undefined) {
-      // An interrupted run may not have seen its last node's tasks come back.
+      // Wait for the services before the first node too: an earlier run may have been interrupted before its last
+      // node's tasks came back.
       if (left.size === patches.length) await awaitServices(deps)
       await awaitNoBlockers(deps)
     }

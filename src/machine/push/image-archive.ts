@@ -12,7 +12,7 @@ import { createTarParser } from '../../system/tar.ts'
 const JSON_BYTES_MAX = 8 * 1024 * 1024
 const ALL_JSON_BYTES_MAX = 64 * 1024 * 1024
 const CHUNK_BYTES = 256 * 1024
-/** Enough of a file to see the magic of a tar. */
+/** How much of each file is read ahead to detect its format: one tar header. */
 const HEAD_BYTES = 512
 
 export interface SendLayersOptions {

@@ -13,7 +13,10 @@ const MIRROR_VARIABLE = 'SHOAL_RELEASE_URL'
 
 const RPM_CPUS: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' }
 
-/** The head of a signature packet with a length of two bytes, in the old and the new form. */
+/**
+ * The first byte of an OpenPGP signature packet, in the old and the new packet format. A two-byte length field is
+ * expected after it.
+ */
 const PACKET_TAGS = [0x89, 0xc2]
 const HEAD_BYTES = 3
 /** The expected start of a signature: version 4, binary document, RSA, SHA-256. */
@@ -127,7 +130,8 @@ export function isSignedBy(key: ReleaseKey, data: Buffer, packet: Buffer): boole
   const hashed = body.subarray(0, afterField(SIGNATURE_KIND.length))
   const trailer = Buffer.from([4, 0xff, 0, 0, 0, 0])
   trailer.writeUInt32BE(hashed.length, 2)
-  // After the unhashed part come two bytes of the hash, and the number's length in bits.
+  // The RSA signature value follows the unhashed subpackets, two bytes of the hash, and its own two-byte length in
+  // bits.
   const number = body.subarray(afterField(hashed.length) + 4)
   // OpenPGP drops the leading zeros of a signature, and gpg prints one before the modulus.
   const modulus = Buffer.from(key.n.replace(/^(00)+/, ''), 'hex')

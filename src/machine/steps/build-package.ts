@@ -40,7 +40,8 @@ export function findBuildRoot(): string | undefined {
 }
 
 /**
- * This computer downloads what the package needs from npm, so the host needs only its own apt repositories.
+ * Builds the Debian package on the host, unless it is cached. The CLI's computer downloads what the package needs from
+ * npm, so the host needs only its own apt repositories.
  * @param folders `root` is the result of `findBuildRoot`, and `work` is for temporary files
  * @returns the package's file in the user's cache
  * @throws ShoalError `machine-problems`, `ssh-command-failed`
@@ -81,7 +82,10 @@ async function runScript(words: readonly string[], deps: MachineDeps): Promise<v
   if (status !== 0) throw machineProblem(`cannot prepare the package on this computer:\n${stdout}${stderr}`)
 }
 
-/** Builds of one version differ, so the folder is named after the source's contents. */
+/**
+ * The cache directory of built packages, named by a hash of `owner` (a cluster or host) and the source files. The
+ * version is not enough, because builds with the same version can differ.
+ */
 function cacheFolder(owner: string, source: string, { environment }: MachineDeps): string {
   const digests = listFiles(source).map(name => `${sha256Hex(readFileSync(join(source, name)))} ${name}`)
   const cache = variable(environment, 'XDG_CACHE_HOME') ?? join(homedir(), '.cache')

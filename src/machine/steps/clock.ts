@@ -9,7 +9,10 @@ const SKEW_NOTICE_MS = 2_000
 const SKEW_MAX_MS = 300_000
 const SYNC_LIMIT_MS = 15_000
 const SYNC_POLL_MS = 1_000
-/** Not `%3N`: the `date` of uutils, which Ubuntu has since 25.10, ignores or refuses the width. */
+/**
+ * Prints the time with nanoseconds. It avoids `%3N` (milliseconds), because the `date` of uutils, which Ubuntu has
+ * since 25.10, ignores or refuses the width.
+ */
 export const PRINT_TIME = 'date +%s.%N'
 const TIME_SERVICE: Readonly<Record<Family, string>> = { apt: 'systemd-timesyncd', dnf: 'chrony' }
 

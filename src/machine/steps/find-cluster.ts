@@ -18,8 +18,9 @@ export interface FindClusterDeps extends MachineDeps {
 }
 
 /**
- * The cluster of a manager among the hosts; else the one of that name, or the only known one; else a new one.
- * @throws ShoalError `machine-problems` if a host is in another one
+ * Chooses the cluster that the hosts join. If one of them is a manager, it is that manager's cluster. Otherwise it is
+ * the known cluster called `requestedName` or, without a name, the only known one. Failing that, it is a new one.
+ * @throws ShoalError `machine-problems` if a host is in another cluster
  */
 export async function findCluster(
   hosts: readonly { readonly host: SshHost; readonly membership: SwarmInfo | undefined }[],

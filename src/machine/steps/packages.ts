@@ -19,7 +19,10 @@ export class Packages implements Disposable {
   readonly #found = new Map<string, Promise<string | undefined>>()
   #folder: string | undefined
 
-  /** @param files `--package`; one for each family and architecture, which stand at the end of its name */
+  /**
+   * @param files the values of `--package`: one file per family and architecture, which are read from the file name, as
+   * in `_amd64.deb`
+   */
   constructor(files: readonly string[], deps: MachineDeps) {
     this.#files = files
     this.#deps = deps

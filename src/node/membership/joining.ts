@@ -77,7 +77,8 @@ export class Joining implements AsyncDisposable {
     const joined = this.#membership.change(() => this.#untilMember(request))
     if (!(await this.#isLate(joined, JOIN_TIMEOUT_MS))) return
     if (this.#hasReachedManager && !(await this.#isLate(joined, BUSY_TIMEOUT_MS))) return
-    // A host that was admitted waits for its session, and reports that itself.
+    // Once the host is admitted, the join stays in the foreground: it is waiting for the agent's session, and reports
+    // the outcome itself.
     if (this.#isAdmitted || this.#place === undefined) return joined
     const problem = this.#problem || managerUnreachable(this.#place.through).message
     this.#background = { place: this.#place, problem, hasFailed: false }

@@ -57,7 +57,7 @@ export class AcmeAuthority implements CertificateAuthority {
   async createKey(): Promise<{ readonly keyPem: string; readonly thumbprint: string }> {
     const { crypto } = await this.#load()
     const key = await crypto.createPrivateEcdsaKey('P-256')
-    // RFC 7638: the members of the key in their order, without white space.
+    // The JWK thumbprint (RFC 7638) hashes the key's required members as JSON, sorted by name and without white space.
     const { crv, kty, x, y } = crypto.getJwk(key) as Acme.EcdsaPublicJwk
     const thumbprint = sha256(JSON.stringify({ crv, kty, x, y })).toString('base64url')
     return { keyPem: key.toString(), thumbprint }
@@ -94,7 +94,7 @@ export class AcmeAuthority implements CertificateAuthority {
   async #orderChain(account: AcmeAccount, order: CertificateOrder, csr: Buffer, signal: AbortSignal): Promise<string> {
     const { profile, replaces, dnsProvider: provider } = order
     const { renewalInfo, meta } = await this.#directory(account.directory, signal)
-    // An authority without profiles would ignore the field.
+    // Check the profile here, because a CA without profiles would silently ignore it in the order.
     const profiles = Object.keys(meta?.profiles ?? {})
     if (profile !== undefined && !profiles.includes(profile))
       throw new CertificateRefusal(`it has no profile ${profile}; it has ${profiles.join(', ') || 'none'}`, 'profile')
@@ -168,7 +168,8 @@ async function openAccount(
     })
   } catch (error) {
     if (hasAccount(client)) return client
-    // A wrong binding has no problem type of its own.
+    // ACME has no error type for a wrong external account binding, so an unclassified error is attributed to the
+    // binding.
     const isBindingError = binding !== undefined && error instanceof CertificateRefusal && error.reason === undefined
     throw isBindingError ? new CertificateRefusal(error.message, 'binding') : error
   }
@@ -188,7 +189,10 @@ interface RenewalInfoResponse {
   readonly explanationURL?: string
 }
 
-/** The id of the first certificate in PEM; undefined if it does not name its issuer's key. */
+/**
+ * The id of the PEM's first certificate for ACME Renewal Information (RFC 9773). Undefined if it has no authority key
+ * identifier.
+ */
 function certificateIdOf(pem: string): string | undefined {
   const { extensions, serialNumber } = AsnConvert.parse(new X509Certificate(pem).raw, Certificate).tbsCertificate
   const extension = extensions?.find(({ extnID }) => extnID === id_ce_authorityKeyIdentifier)

@@ -10,9 +10,9 @@ const RESPONSE_BYTES_MAX = 1024 * 1024
 export type AcmeLibrary = typeof Acme
 
 /**
- * Loads acme-client, whose settings are global. By default it sleeps through every Retry-After inside the request, for
- * days if need be, and reduces a problem document to its text.
- * @param agentOf called for each request, so that a new proxy or authority needs no restart
+ * Loads acme-client, and replaces its global HTTP settings. With its defaults, it would sleep through every Retry-After
+ * inside the request, even for days, and reduce a problem document to its text.
+ * @param agentOf called for each request, so that a new proxy or trusted CA needs no restart
  */
 export async function loadAcmeLibrary(agentOf: (url: URL) => Promise<Agent>, clock: Clock): Promise<AcmeLibrary> {
   const library = (await import('acme-client')).default as unknown as AcmeLibrary

@@ -14,7 +14,9 @@ import { refusalOf } from './acme-problem.ts'
 /** lego reads the account's key from a file, which must not reach a disk. */
 const MEMORY_FOLDER = '/dev/shm'
 const TMPFS_MAGIC = 0x01021994
-/** Only names the account's folder: the account is registered already. */
+/**
+ * A placeholder for lego's `--email`. It only names the account's directory, because the account is already registered.
+ */
 const USER = 'shoal'
 /** Shorter values are numbers or flags, and are not masked in error messages. */
 const CREDENTIAL_LENGTH_MIN = 6
@@ -65,7 +67,10 @@ export async function orderByLego(order: LegoOrder, signal: AbortSignal): Promis
   }
 }
 
-/** Folders of managers that were killed during an order. Those of other users are not ours to remove. */
+/**
+ * Removes the temporary lego directories of manager processes that were killed during an order. Skips those owned by
+ * other users.
+ */
 async function removeLeftovers(): Promise<void> {
   for (const name of await readdir(MEMORY_FOLDER)) {
     const pid = /^shoal-lego-(\d+)-/.exec(name)?.[1]

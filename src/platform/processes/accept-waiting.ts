@@ -2,7 +2,7 @@ import { Socket, type Server } from 'node:net'
 import koffi from 'koffi'
 import { handleOf } from '../../base/node-internals.ts'
 
-/** Bounds the TLS handshakes of one turn to about a tenth of a second. */
+/** Maximum connections accepted per event loop turn. Their TLS handshakes take about a tenth of a second in total. */
 const PER_TURN_MAX = 32
 /** SOCK_NONBLOCK and SOCK_CLOEXEC. */
 const FLAGS = 0o4000 | 0o2000000

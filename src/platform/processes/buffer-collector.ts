@@ -2,7 +2,10 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Clock, Timer } from '../../base/clock.ts'
 
-/** V8 lets the heap grow by at least 8 MiB between full collections, and counts freed buffers for a while. */
+/**
+ * The growth of buffer memory that triggers a young-generation collection. It is well below the minimum of 8 MiB that
+ * V8 allows between full collections, because V8 still counts freed buffers for a while.
+ */
 const GROWTH_BYTES_MAX = 2 * 2 ** 20
 /** A local stream brings about GROWTH_BYTES_MAX in this time. */
 const POLL_MS = 1

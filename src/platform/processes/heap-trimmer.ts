@@ -2,7 +2,9 @@ import koffi from 'koffi'
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { Heap } from './buffer-collector.ts'
 
-/** Collections that follow each other share one trim. */
+/**
+ * The delay between a full garbage collection and the trim, so that several collections in a row cause only one trim.
+ */
 const DELAY_MS = 3_000
 
 /**

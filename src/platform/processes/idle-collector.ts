@@ -34,7 +34,10 @@ export class IdleCollector implements AsyncDisposable {
   #timer: Timer
   /** The least memory since the last collection. */
   #lowestBytes = Infinity
-  /** V8 takes a few collections to give back what it has grown. */
+  /**
+   * Whether to collect again without new growth. It stays set while memory keeps falling, because V8 needs a few
+   * collections to shrink its heap.
+   */
   #isShrinking = false
 
   constructor(clock: Clock, memory: ProcessMemory = ownMemory()) {

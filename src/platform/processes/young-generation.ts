@@ -6,7 +6,10 @@ import { ownMemory, type ProcessMemory } from './idle-collector.ts'
 const CHECK_INTERVAL_MS = 1_000
 /** The event loop utilization from which a process counts as busy. */
 const BUSY_SHARE_MIN = 0.5
-/** Size of both semi-spaces, beyond which they grow only while below a quarter of the old generation. */
+/**
+ * The young generation (both semi-spaces together) may grow while it is below this size or a quarter of the old
+ * generation, whichever is larger.
+ */
 const USUAL_BYTES = 24 * 2 ** 20
 
 /**
@@ -42,7 +45,8 @@ export class YoungGeneration implements Disposable {
   readonly #check = (): void => {
     this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), CHECK_INTERVAL_MS), this.#check)
     const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN && this.#hasRoom()
-    // V8 reads the factor at each growth; on the command line it refuses 1.
+    // A factor of 1 stops the growth. V8 refuses that value on the command line, but rereads the flag each time it
+    // grows the young generation.
     if (mayGrow !== this.#mayGrow) this.#setFlag(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)
     this.#mayGrow = mayGrow
   }

@@ -10,8 +10,8 @@ const MESSAGE_LENGTH_MAX = 500
 const RESPONSE_BYTES_MAX = 256 * 1024
 
 /**
- * A CallCsi with one connection for each call. Not a GrpcClient: servers written in Go close a connection that sends
- * its frequent keepalives.
+ * Calls a CSI plugin, over a new connection each time. It does not use GrpcClient, whose frequent keepalives make Go's
+ * gRPC servers close the connection.
  */
 export async function callCsi<Req, Res>(
   socket: string,
@@ -50,7 +50,10 @@ function callFailed(path: string, cause: ServiceError): ShoalError {
   return new ShoalError(kindOfStatus(cause.code), 'csi-call-failed', `${name} failed: ${reasonOf(cause)}`, { cause })
 }
 
-/** grpc-js's own messages have times in them, so that each retry would store a new one. */
+/**
+ * Describes a failed call. Timeouts and connection failures get fixed texts: grpc-js's messages contain times, so each
+ * retry would write a different error to the store.
+ */
 function reasonOf({ code, details }: ServiceError): string {
   if (code === status.DEADLINE_EXCEEDED) return 'the plugin did not answer in time'
   if (details.startsWith('No connection established')) return 'the plugin does not listen at its socket'

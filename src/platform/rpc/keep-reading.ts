@@ -7,7 +7,7 @@ import { WINDOW_BYTES } from './rpc-limits.ts'
 const QUIET_MS = 500
 const BUSY_MS = 5
 const BUSY_BYTES = 64 * 1024
-/** More than a peer that keeps to its window can send during one write. */
+/** Maximum bytes read while a write is blocked. A peer that respects HTTP/2 flow control cannot send this much. */
 const READ_AHEAD_MAX = 2 * WINDOW_BYTES
 
 /**

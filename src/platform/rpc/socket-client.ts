@@ -216,7 +216,8 @@ async function* arrivals(call: ClientHttp2Stream): AsyncIterable<Buffer> {
     changed()
   }
   call.on('data', (chunk: Buffer) => {
-    // Copied at once, for the same reason as in splitMessages().
+    // Copy each chunk into one buffer immediately: thousands of retained chunks would outlive V8's young generation,
+    // and make the heap grow.
     const { buffer, bytes } = arrived
     if (bytes + chunk.length > buffer.length) {
       arrived.buffer = Buffer.allocUnsafe(Math.max(2 * buffer.length, bytes + chunk.length, FIRST_BUFFER_BYTES))

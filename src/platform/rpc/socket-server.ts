@@ -203,7 +203,7 @@ async function* requestsOf<Req>(stream: ServerHttp2Stream, method: RpcMethod<Req
     parts = rest.length === 0 ? [] : [rest]
     bytes = rest.length
   }
-  // The stream of a cancelled call ends like any other.
+  // Check for cancellation explicitly, because the stream of a cancelled call also ends without an error.
   if (bytes > 0 || stream.aborted || stream.closed || stream.destroyed) throw cancelled()
 }
 

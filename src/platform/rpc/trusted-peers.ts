@@ -85,7 +85,7 @@ export class TrustedPeers implements Disposable {
  */
 function chainOf(socket: tls.TLSSocket): readonly Buffer[] {
   const chain = new Set<Buffer>()
-  // A root is its own issuer.
+  // The loop stops at a repeated certificate, because a root is its own issuer.
   let next = socket.getPeerCertificate(true) as Partial<tls.DetailedPeerCertificate> | null | undefined
   for (; next?.raw !== undefined && !chain.has(next.raw); next = next.issuerCertificate) chain.add(next.raw)
   return [...chain]

@@ -9,7 +9,7 @@ export const TUNNEL_CONNECTIONS_MAX = 1_000
 const STREAM_WINDOW_BYTES = 256 * 1024
 const SESSION_WINDOW_BYTES = 4 * 2 ** 20
 const PING_INTERVAL_MS = 10_000
-/** Pings without an answer, or any other byte, after which the peer counts as gone. */
+/** The connection is closed after this many consecutive pings during which no data at all has arrived. */
 const MISSED_PINGS_MAX = 3
 
 /** Has the reason of a refused CONNECT, percent-encoded. */
@@ -21,8 +21,8 @@ export const SESSION_OPTIONS = {
 }
 
 /**
- * The connection as a stream whose writes finish at once, as far as the peer's window goes. Node's HTTP/2 does not read
- * during an unfinished write, so two ends that both send much would wait for each other.
+ * Wraps the connection so that writes complete immediately, until twice the session's window is buffered. Node's HTTP/2
+ * does not read during an unfinished write, so two ends that both send a lot would otherwise deadlock.
  */
 export function withBufferedWrites(connection: Duplex): Duplex {
   const link = new Duplex({

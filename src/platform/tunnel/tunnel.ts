@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { withBufferedWrites, REASON_HEADER, SESSION_OPTIONS, superviseSession } from './tunnel-link.ts'
 
-/** The end of a tunnel that opens connections. */
+/** The client end of a tunnel, which asks the other end to connect to TCP ports. */
 export class Tunnel {
   readonly #session: ClientHttp2Session
   #streams = 0

@@ -26,7 +26,10 @@ const PRIVILEGES = {
   what: 'entitlements',
   remedy: 'remove build.network: host, build.privileged and build.entitlements',
 }
-/** Caches name layers by digest, so the builder would reuse layers that it holds for other stacks. */
+/**
+ * Imported and exported caches are refused: they name layers by digest, so the builder would reuse layers that it holds
+ * for other stacks.
+ */
 const CACHES = { what: 'build.cache_from or build.cache_to', remedy: 'remove them: the builder keeps a cache' }
 /** A source policy would receive details of the builder's own images. */
 const POLICIES = { what: 'a source policy', remedy: 'unset EXPERIMENTAL_BUILDKIT_SOURCE_POLICY' }
@@ -81,7 +84,8 @@ export const SOLVE_FIELDS: Fields<ControlSolveRequest> = {
 }
 
 export const FRONTEND_FIELDS: Fields<FrontendSolveRequest> = {
-  // gateway.v0 is safe: no caller may name a frontend other than the built-in Dockerfile one with it.
+  // gateway.v0 normally runs a frontend image. It is safe here, because Shoal accepts it only for the Dockerfile
+  // frontend, which is built in.
   frontend: { what: 'another frontend', unless: name => name === 'dockerfile.v0' || name === 'gateway.v0' },
   // The contents are checked against OPTIONS.
   frontendOpt: 'allowed',
@@ -112,7 +116,7 @@ export const OPTIONS: Decisions = {
   source: 'allowed',
   cmdline: 'allowed',
   context: { what: 'a URL or a repository as its context', remedy: 'name a folder in build.context' },
-  // An OCI layout names layers by digest, as caches do.
+  // An OCI layout is refused because it names layers by digest, which would give access to other stacks' layers.
   'context:*': {
     what: 'a URL, a repository or an OCI layout as a context',
     remedy: GIT_REPOSITORY_REMEDY,

@@ -82,7 +82,7 @@ async function pull(
   const unpin = await store.pin(diffIds)
   try {
     await fetchAll(new Map(manifest.layers.map((blob, at) => [diffIds[at] ?? '', blob])), source, store.layers)
-    // Stored like a task's image, so that image cleanup may remove it.
+    // Stored as if pulled for a task, so that image cleanup may remove it.
     return (await store.add(config, {}, 'task')).id
   } finally {
     await unpin()
@@ -131,7 +131,10 @@ function notBuiltFor(platform: Platform): ShoalError {
   return new ShoalError('not-found', 'no-matching-manifest', `the image was not built for ${platformText(platform)}`)
 }
 
-/** An in-memory record of what each stack's builds have proved that they may access. */
+/**
+ * A bounded in-memory map with separate keys for each stack. It records the images that a stack's builds have pulled or
+ * produced, and may therefore access.
+ */
 export class PerStackCache<T> {
   readonly #entries = new Map<string, T>()
 

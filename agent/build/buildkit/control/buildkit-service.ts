@@ -40,7 +40,7 @@ export interface BuildkitDeps {
   readonly builder: Builder
   readonly engine: BuilderParts
   readonly clock: Clock
-  /** What clients may grant their builds. */
+  /** The entitlements, such as network.host, that the daemon lets clients grant their builds with --allow. */
   readonly entitlements: readonly string[]
   /** "amd64" */
   readonly architecture: string
@@ -67,7 +67,7 @@ export class BuildkitService {
     this.posted = new PostedBuilds({ ...this.#deps, solve: (call, signal) => this.#solve(call, this.#deps, signal) })
   }
 
-  /** A connection on which a client serves its files, secrets and credentials. */
+  /** Registers a client's session: the connection on which it serves its files, secrets and credentials. */
   addSession(id: string, connection: Duplex, folderKey = ''): void {
     this.#deps.sessions.add(id, this.#deps.callOver(connection), folderKey)
   }

@@ -34,7 +34,7 @@ export interface ClientBuild {
   sourceDateMs: number | undefined
   /** Images that the build has read. */
   readonly materials: Map<string, BuildMaterial>
-  /** Digests of all inputs. Recorded only in builds for the cluster. */
+  /** Digests of all inputs. Recorded only if the result is to be stored on the managers, as a pushed image. */
   readonly inputs: string[]
   /** Images that were not in the store before the build. */
   readonly addedImages: Set<string>
@@ -43,9 +43,9 @@ export interface ClientBuild {
   /** Images that the build's outputs leave in the store. */
   readonly kept: Set<string>
   readonly startedMs: number
-  /** Images by the reference that the client got for them. */
+  /** Built images, by the result id (BuildKit's ref) that LLBBridge.Solve returned for them. */
   readonly images: Map<string, BuiltImage>
-  /** Sources whose files the client reads, by reference. */
+  /** Fetched sources, such as git checkouts, by the result id with which the client reads their files. */
   readonly folders: Map<string, ContextFolder>
   /** The build's calls in progress. */
   readonly calls: Set<Promise<unknown>>
@@ -143,7 +143,10 @@ export async function runInBuild<T>(build: ClientBuild, work: () => Promise<T>):
   }
 }
 
-/** Keeps an image that a build has made, or is about to add, until the build's end. */
+/**
+ * Records an image as a result of the build, and protects it from removal until the build ends. The image need not be
+ * in the store yet.
+ */
 export function holdResult(
   imageId: string,
   build: ClientBuild,

@@ -31,7 +31,10 @@ export interface Confined extends Confinement {
   readonly bases: StackBaseImages
 }
 
-/** Options that do not affect the result, and so are not inputs. Proxies depend on the client's machine. */
+/**
+ * Options that do not affect the result, and so are left out of the digest of the build's inputs. Proxy settings are
+ * left out because they vary with the client's machine.
+ */
 const NON_INPUT_OPTIONS =
   /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
@@ -88,7 +91,8 @@ async function findBase(
     throw notForDeployers('the id of an image', 'name one of a registry, of this stack, or of "shoal machine push"')
   }
   const name = withTag(options[`${CLUSTER_ALIAS_OPTION}${nameKey(given)}`] || given)
-  // With `image: nginx` and `FROM nginx`, each build would start from the one before it.
+  // Skip the pushed image that has this build's own name. Otherwise, with `image: nginx` and `FROM nginx`, each build
+  // would start from the previous one's result.
   const isResult = nameKey(name) === nameKey(options[PUSHED_IMAGE_OPTION] ?? '')
   const pushed = isResult ? undefined : await findPushedImage?.({ name, platform, stack: confined?.stack }, signal)
   if (pushed !== undefined || confined === undefined) return pushed
@@ -96,7 +100,10 @@ async function findBase(
   return confined.bases.find({ stack: confined.stack, name, platform, pulls }, deps, signal)
 }
 
-/** The managers keep the result of a build for the cluster, so without a tag it is only cache here. */
+/**
+ * Finishes a build whose result the managers store: marks its untagged local images as cache, and returns the digest of
+ * its inputs for the Solve response. Does nothing for other builds.
+ */
 export async function finishForCluster(build: ClientBuild, store: ImageStore): Promise<ExportAnswer> {
   if (build.options[PUSHED_IMAGE_OPTION] === undefined) return {}
   for (const id of build.kept) if (store.namesOf(id).length === 0) await store.marks.set(id, 'cache')

@@ -105,8 +105,9 @@ async function exportAll(
 }
 
 /**
- * The export order. All outputs share one response, in which the last one wins. The client needs the response to write
- * the index of an OCI layout folder; failing that, users want the pushed digest.
+ * An output's position in the export order. All outputs share one response, in which the last one wins. An OCI layout
+ * folder goes last, because the client needs the response to write its index. A push goes just before it, because users
+ * want the pushed digest.
  */
 function rankOf(output: Output): number {
   if (output.kind === 'archive') return output.isTar ? 1 : 3

@@ -62,7 +62,8 @@ const OPERATION_CAPABILITIES = enabled([
   'exporter.multiple',
   'exporter.image.attestations',
   'gc.freespacefilter',
-  // Advertised only so that they can be refused: otherwise buildx silently drops such caches.
+  // These cache backends are unsupported. They are advertised so that Shoal can tell the user so: otherwise buildx
+  // silently drops such caches.
   'cache.gha',
   'cache.s3',
 ])

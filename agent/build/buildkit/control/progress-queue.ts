@@ -7,7 +7,7 @@ import type {
 } from '../../../../src/api/generated/buildkit/control.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 
-/** Clients refuse messages of more than 16 MiB. */
+/** Approximate limit of log output in one status message, well below the 16 MiB that clients accept. */
 const MESSAGE_LOG_BYTES = 1024 * 1024
 const CLIPPED = Buffer.from('\n[output clipped, log limit reached]\n')
 

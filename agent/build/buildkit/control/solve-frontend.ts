@@ -59,7 +59,7 @@ export async function solveFrontend(
   }
   const folderKeyOf = (owner: BuildClient): string => sessions.folderKeyOf(owner)
   const { architecture } = engine
-  // Hide the store from deployers: warnings would reveal details of the host's images.
+  // Hide the image store from the linter in deployers' builds: its warnings would reveal details of the host's images.
   const store = confined === undefined ? engine.store : { find: () => undefined }
   const steps = build.progress
   const parts = { build, steps, client, ownerOf, folderKeyOf, builder, engine, store, architecture, inputs }
@@ -133,9 +133,9 @@ export function redactedOptions(options: FrontendOptions): FrontendOptions {
 }
 
 /**
- * Asks a policy about the contexts that a build's options name. Images and the client's folders are decided when they
- * are opened.
- * @returns the options with the addresses to use
+ * Checks the build contexts named in the options against the source policy. Images and the client's folders are checked
+ * later, when they are opened.
+ * @returns the options, with any URLs that the policy has rewritten
  */
 async function applyPolicyToContexts(
   options: FrontendOptions,

@@ -22,7 +22,7 @@ export interface SolveSettings {
   /** What the client grants the build with --allow. */
   readonly entitlements: readonly string[]
   readonly sourceRules: readonly SourceRules[]
-  /** Session whose client decides about each source; '' for none. */
+  /** The id of the session that serves the policy verifier, which allows or denies each source; '' for none. */
   readonly policySession: string
 }
 

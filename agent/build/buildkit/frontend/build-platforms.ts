@@ -57,7 +57,8 @@ function isByPlatform(options: FrontendOptions, platforms: number): boolean {
 
 async function builtImageOf(id: string, { build, architecture, engine: { store } }: FrontendDeps): Promise<BuiltImage> {
   const image = store.get(id)
-  // Results of other builds (named by image id) do not count as base images: their layers are just as new.
+  // Results of other builds (named by image id) do not count as base images: their layers are newly built too, so
+  // exports must clamp their timestamps as well.
   const bases = [...build.materials.values()]
     .flatMap(({ name, imageId }) => (name === imageId ? [] : (store.find(imageId) ?? [])))
     .filter(base => isBaseOf(base, image))

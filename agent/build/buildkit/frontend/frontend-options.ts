@@ -48,7 +48,8 @@ export const FRONTEND_OPTIONS: OptionTable = {
   // Only for the history and the provenance.
   'vcs:*': 'text',
   'input:*': 'text',
-  // A hint for reusing a folder, and the configuration of an image that is here already.
+  // The key under which a client's folder is cached between builds, and the image config of an input, which is not
+  // needed because the image is in the local store.
   'sharedkey:localdir:*': 'text',
   'input-metadata:*': 'text',
 }

@@ -5,7 +5,10 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import { sha256Digest } from '../../../../src/system/sha256.ts'
 import { notSupported } from './frontend-request.ts'
 
-/** Scheme of images that this host has built: clients hand them from one build to another. */
+/**
+ * The URL scheme of LLB sources that refer to an image built on this host. Clients pass such sources from one build to
+ * another.
+ */
 const BUILT_IMAGE_SCHEME = 'shoal-image://'
 
 /** The LLB definition that stands for an image built on this host. */

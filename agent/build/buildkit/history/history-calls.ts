@@ -13,7 +13,7 @@ import { readFilter, type FilterFields } from '../control/record-filter.ts'
 import { redactedOptions } from '../control/solve-frontend.ts'
 import type { BuildHistory } from './build-history.ts'
 
-/** Header by which clients know how long a build has been running. */
+/** The response header with the daemon's current time, from which clients compute how long a build has been running. */
 const NOW_HEADER = 'buildkit-current-timestamp'
 /** gRPC status codes. */
 const CANCELLED = 1
@@ -35,7 +35,7 @@ const FILTER_TIMES: Readonly<Record<string, (record: BuildRecord) => number>> = 
   duration: ({ createdAt, completedAt }) => (completedAt === undefined ? 0 : msOf(completedAt) - msOf(createdAt)),
 }
 
-/** `docker buildx history`, and what clients ask after each build. */
+/** Serves the build history RPCs, which `docker buildx history` uses and clients also call after each build. */
 export function serveHistory(server: Pick<RpcServer, 'handle'>, history: BuildHistory, clock: Clock): void {
   server.handle(CONTROL_RPC.listenBuildHistory, async function* (requests, { signal, sendMetadata }) {
     sendMetadata?.({ [NOW_HEADER]: new Date(clock.nowMs()).toISOString() })
@@ -48,7 +48,7 @@ export function serveHistory(server: Pick<RpcServer, 'handle'>, history: BuildHi
     CONTROL_RPC.updateBuildHistory,
     unaryHandler(async request => {
       if (request.pinned) throw notSupported('pinning a build in the history')
-      // Records are complete when their build has ended: there is nothing to finalize.
+      // The request's Finalize flag is ignored, because a record is already complete when its build ends.
       if (request.delete) await history.remove(request.ref)
       return {}
     }),

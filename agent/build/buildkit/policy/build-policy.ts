@@ -29,7 +29,10 @@ export interface PolicyDeps {
   readonly architecture: string
 }
 
-/** What a client allows its build to read. Each source is decided once. */
+/**
+ * A build's source policy: allows, denies or converts (rewrites) each image, URL or folder that the build reads, as the
+ * client specifies. Decisions are cached for each source.
+ */
 export class BuildPolicy implements SourcePolicy {
   readonly #deps: PolicyDeps
   readonly #signal: AbortSignal
@@ -136,7 +139,10 @@ interface ResolvedImage {
   readonly config: Uint8Array
 }
 
-/** The image that a build would use, without its layers. @param pulls the build asks registries for newer images */
+/**
+ * Looks up the digest and config of the image that a build would use, without pulling its layers.
+ * @param pulls ask the registry even if the image exists locally
+ */
 export async function resolveImage(
   { name, platform, pulls }: { readonly name: string; readonly platform: Platform; readonly pulls: boolean },
   { store, registry, architecture }: Pick<BuilderParts, 'store' | 'registry' | 'architecture'>,

@@ -40,7 +40,8 @@ export function convertedAddress(before: LlbSource, after: LlbSource): RemoteAdd
     ...(attrs['git.keepgitdir'] === 'true' ? ['keep-git-dir=true'] : []),
     ...(attrs['git.skipsubmodules'] === 'true' ? ['submodules=false'] : []),
   ].join('&')
-  // As in BuildKit, the attribute says where the repository is, and the identifier only which part of it.
+  // As in BuildKit, the repository's URL comes from `git.fullurl` if that is set. The identifier then supplies only the
+  // ref and subdirectory.
   const address = `${attrs['git.fullurl'] || `https://${place}`}${query && `?${query}`}${fragment && `#${fragment}`}`
   if (parseGitAddress(address) === undefined) throw notSupported(`a policy that converts a repository to ${address}`)
   return { address, checksum: attrs['git.checksum'] }

@@ -70,7 +70,10 @@ export class PostedBuilds {
     return await answer
   }
 
-  /** Keeps the request with the archive open until its build has ended. */
+  /**
+   * Handles the separate POST /build that uploads another request's context archive. Keeps it open until that build has
+   * ended.
+   */
   async #offerUpload(request: PostedBuild, body: Readable, signal: AbortSignal): Promise<void> {
     using upload = new RequestSession(request, body)
     this.#deps.sessions.add(uploadKey(request.buildId), upload, '')
@@ -125,7 +128,10 @@ class RequestSession implements BuildClient, Disposable {
     }
   }
 
-  /** Throws `not-found`, so that a build continues without optional secrets and credentials. */
+  /**
+   * Returns the client's own session. If there is none, throws `not-found`, so that a build continues without optional
+   * secrets and credentials.
+   */
   #requireClient(): BuildClient {
     if (this.#client !== undefined) return this.#client
     throw new ShoalError('not-found', 'no-build-session', 'no active sessions: this build needs one of POST /session')

@@ -6,7 +6,7 @@ import type { AgentSocket } from '../../../../src/api/engine/build-request.ts'
 import { hasCode } from '../../../../src/base/errors.ts'
 import type { BuildClient } from './client-session.ts'
 
-/** Tells the client which of its agents is meant. */
+/** The header that selects one of the client's SSH agents by id. */
 const AGENT_HEADER = 'buildkit.ssh.id'
 /** Limit of concurrent connections to the socket. A step needs few. */
 const CONNECTIONS_MAX = 64

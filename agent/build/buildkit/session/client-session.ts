@@ -29,7 +29,7 @@ export interface BuildClient {
     requests: AsyncIterable<readonly Req[]>,
     options?: CallOptions,
   ): AsyncIterable<Iterable<Uint8Array>>
-  /** Called once, when the connection has ended. */
+  /** Registers a callback that runs once, when the connection has ended. */
   onClose(action: () => void): void
 }
 

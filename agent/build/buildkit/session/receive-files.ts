@@ -20,7 +20,10 @@ const UNREAD_BYTES_MAX = 4 * 1024 * 1024
 export interface FilesRequest {
   /** Name of a folder that the client offers: "context" or "dockerfile". */
   readonly folder: string
-  /** The client's shared key for this folder, if the session's key belongs to a different folder. */
+  /**
+   * BuildKit's shared key, which identifies this folder across builds. Set if the session's own shared key identifies a
+   * different folder.
+   */
   readonly key?: string | undefined
   readonly includes?: readonly string[]
   readonly excludes?: readonly string[]

@@ -23,7 +23,10 @@ export class CacheExchange implements StepExchange, AsyncDisposable {
   readonly #signal: AbortSignal
   readonly #pins = new Map<string, Promise<() => Promise<void>>>()
   #caches: Promise<readonly (OpenCache & { readonly name: string })[]> | undefined
-  /** Layer downloads, by the cache's index and the layer. */
+  /**
+   * Layer downloads, keyed by the cache's position in #caches and the layer's id. Each resolves to whether it
+   * succeeded.
+   */
   readonly #fetched = new Map<string, Promise<boolean>>()
 
   constructor(options: ExchangeOptions, deps: ExportDeps, signal: AbortSignal) {

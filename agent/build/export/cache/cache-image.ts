@@ -24,7 +24,10 @@ export function withSteps(image: BuiltImage, steps: readonly UsedStep[]): BuiltI
   return withConfigFields(image, { [STEPS_FIELD]: stepsOf(image.diffIds, steps) })
 }
 
-/** Steps that need no other layers than these, in an order that does not depend on which stage was faster. */
+/**
+ * The steps whose layer is in `diffIds`, or that have no layer. Sorted by key, so that the order does not depend on
+ * which stage finished first.
+ */
 export function stepsOf(diffIds: readonly string[], steps: readonly UsedStep[]): readonly UsedStep[] {
   return steps.filter(({ layer }) => layer === null || diffIds.includes(layer)).sort((a, b) => (a.key < b.key ? -1 : 1))
 }

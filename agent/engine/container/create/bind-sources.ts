@@ -31,8 +31,8 @@ export interface BindSourcesOptions {
 
 /**
  * Resolves the sources of bind mounts. Stacks mount Docker's socket and data root to reach the engine; if no dockerd
- * runs, they get ours instead. Once `swarm adopt` has begun to move stacks here, the data root is redirected even while
- * dockerd runs, since its copies are stale.
+ * runs, they get Shoal's instead. Once `swarm adopt` has begun to migrate stacks from dockerd, the data root is
+ * redirected even while dockerd runs, since the data left in dockerd's root is stale.
  */
 export class BindSources {
   readonly #options: BindSourcesOptions
@@ -92,8 +92,9 @@ export class BindSources {
   }
 
   /**
-   * Descriptors that a container's monitor must keep open. A container that mounts our socket keeps that file, and the
-   * next daemon listens on it again.
+   * The listening descriptor of our API socket, if one of these mounts binds that socket. The container's monitor
+   * process keeps it open, so that a restarted daemon can listen on the same socket file, which the container still has
+   * mounted.
    */
   listenersIn(mounts: readonly Pick<ContainerMount, 'Type' | 'Source'>[]): readonly number[] {
     const { path, fd } = this.#options.apiSocket?.() ?? {}

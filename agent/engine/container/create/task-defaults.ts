@@ -10,7 +10,10 @@ const OOM_SCORE_MAX = 1000
 export interface TaskDefaults {
   /** Size of each log file where no option limits it; 0 for no limit. */
   readonly logFileBytes: number
-  /** Added to the OOM score adjustment, on a host that does not let the daemon lower its own. */
+  /**
+   * Added to each task's oom_score_adj if the host does not let the daemon lower its own, so that the OOM killer still
+   * prefers tasks to the daemon.
+   */
   readonly oomScoreOffset: number
 }
 

@@ -101,7 +101,10 @@ export function applyLimits(
   }
 }
 
-/** EINVAL, EBUSY and ERANGE are about the value, such as a limit below what other limits or the present use allow. */
+/**
+ * Turns EINVAL, EBUSY and ERANGE into `invalid-update`. They mean that the kernel rejects the value, such as a limit
+ * that conflicts with another or is below current usage. Other errors are returned unchanged.
+ */
 function refusedValue({ file, text }: CgroupWrite, error: unknown): unknown {
   const { cause } = error as { readonly cause?: NodeJS.ErrnoException }
   if (!['EINVAL', 'EBUSY', 'ERANGE'].includes(cause?.code ?? '')) return error

@@ -136,7 +136,10 @@ export class ContainerProcesses {
     return this.#options.launcher.cleanUp(container.id, this.cgroupPath(container))
   }
 
-  /** Removes the monitor's folder. The exit status in it must have been recorded. */
+  /**
+   * Removes the folder of the container's monitor process. It holds the exit status, so the caller must have saved that
+   * first.
+   */
   forget({ id }: Container): void {
     this.#options.launcher.forget(id)
   }
@@ -181,7 +184,7 @@ async function explainFailure(failed: RuntimeFailed, rootfs: string, process: Oc
 
 /**
  * Why a command cannot start, found by looking at the container's files, for runtime errors that we cannot parse.
- * Undefined when the command looks fine. No process may run in the root.
+ * Undefined when the command looks fine. Call it only while no process runs in this root file system.
  */
 async function commandFault(
   root: string,

@@ -25,7 +25,10 @@ export class ContainerRoots {
     return record.diffIds.map(diffId => this.#options.layers.directory(diffId))
   }
 
-  /** The engine's folders as this container sees them if it starts now; undefined for the host's user namespace. */
+  /**
+   * The ID-mapped views of the engine's folders that this container would use if started now. Undefined without
+   * userns-remap, or with --userns=host.
+   */
   mapped({ hostConfig }: Pick<ContainerRecord, 'hostConfig'>): MappedFolders | undefined {
     return hostConfig.UsernsMode === 'host' ? undefined : this.#options.mapped
   }

@@ -8,7 +8,10 @@ import { resolveInOwnRoot, resolveInRoot } from '../../runtime/path-in-root.ts'
 /** The kernel reads at most this much of a "#!" line. */
 const LINE_BYTES_MAX = 256
 
-/** Files that a starting container will see. No process may run in the root. */
+/**
+ * The root file system and mounts of a container that is about to start. They are safe to read only while no process
+ * runs in that root.
+ */
 export interface Files {
   readonly rootfs: string
   readonly mounts: readonly OciMount[]
@@ -103,7 +106,7 @@ function readFromRootfs(path: string): string | null {
 async function hostPathInMount(mount: OciMount, containerPath: string): Promise<string | undefined> {
   const rest = relative(mount.destination, containerPath)
   const found = join(mount.source, rest)
-  // A link inside a mount may lead anywhere in the container.
+  // Give up if the path crosses a symlink inside the mount: it may point anywhere in the container.
   const isPlain = mount.type === 'bind' && (rest === '' || (await resolveInRoot(mount.source, rest)) === found)
   return isPlain ? found : undefined
 }

@@ -158,7 +158,10 @@ export interface SharedMemoryOptions {
 
 const SHM_RESTRICTIONS = ['nosuid', 'nodev', 'noexec'] as const
 
-/** Chooses the source of a container's /dev/shm. Other containers can join only a shareable one. */
+/**
+ * Chooses the source of a container's /dev/shm. `--ipc container:…` must lead to a container whose IPC mode is
+ * `shareable` or `host`.
+ */
 class SharedMemory {
   readonly #options: SharedMemoryOptions
 

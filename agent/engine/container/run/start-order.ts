@@ -26,7 +26,7 @@ export function startOrder<T extends Startable>(
   return [...ordered]
 }
 
-/** Ignores a damaged record here; its own start reports it (D-251). */
+/** Returns an empty list if a container's record is damaged. Starting that container reports the error (D-251). */
 function emptyOnError<T>(read: () => readonly T[]): readonly T[] {
   try {
     return read()

@@ -14,7 +14,7 @@ export interface StartWithDaemonOptions {
   readonly lifecycle: Lifecycle
   readonly volumes: LocalVolumes
   readonly tasks: TaskGroup
-  /** Limits how many containers start at once. */
+  /** Limits how many of the background starts run at once. */
   readonly turns: StartLimiter
 }
 

@@ -27,9 +27,9 @@ const ESCAPED = Uint8Array.from(
 export type OnPiece = (bytes: Buffer, from: number, to: number, isStderr: boolean, at: Moment) => void
 
 /**
- * Reads complete lines of a json-file log as the monitor writes them (json.c), and skips damaged ones. Their attributes
- * are left out: roles that may read logs must not see them. Unescapes in place, which is many times as fast as
- * JSON.parse.
+ * Reads complete lines of a json-file log as the monitor writes them (json.c), and skips damaged ones. Each entry's
+ * `attrs` (labels and environment variables) are dropped: roles that may read logs must not see them. Unescapes in
+ * place, which is many times as fast as JSON.parse.
  */
 export function readJsonPieces(bytes: Buffer, onPiece: OnPiece): void {
   let secondsAt = -1

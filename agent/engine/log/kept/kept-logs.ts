@@ -123,8 +123,8 @@ export class KeptLogs {
   }
 
   /**
-   * Deletes all that a service has logged on this node. The files of running tasks are in use: their earlier lines are
-   * marked, so that they are neither found nor kept.
+   * Deletes all that a service has logged on this node. Running tasks still use their log files, so the purge time is
+   * recorded beside each: searches and the archive skip earlier lines.
    */
   async purge(service: string): Promise<{ readonly bytes: number; readonly running: number }> {
     const { present, clock } = this.#options

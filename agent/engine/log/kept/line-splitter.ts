@@ -17,7 +17,10 @@ export interface LineSplitterOptions {
   readonly after: LineTime
 }
 
-/** Makes whole lines of a container's log, in either format. A line has the time of its last piece. */
+/**
+ * Reassembles whole lines from a container's log, which has json-file entries or binary records. A line gets the time
+ * of its last piece.
+ */
 export class LineSplitter {
   readonly #builder: BlockBuilder
   readonly #options: LineSplitterOptions

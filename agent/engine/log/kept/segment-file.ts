@@ -68,7 +68,7 @@ export async function appendBatch(path: string, header: SegmentHeader, batch: Ba
   }
 }
 
-/** On a full disk a write is short, and only the next one fails. */
+/** Repeats short writes: on a full disk the first write is only partial, and the next one reports the error. */
 async function writeAll(file: FileHandle, bytes: Buffer, position: number): Promise<void> {
   for (let at = 0; at < bytes.length;)
     at += (await file.write(bytes, at, bytes.length - at, position + at)).bytesWritten

@@ -1,6 +1,7 @@
 /**
- * A segment is a file of Zstandard frames: a header, and two frames for each block. Only the blocks' texts are real
- * frames. All else is in skippable ones (RFC 8878, 3.1.2), so `zstd -dc` prints the lines.
+ * A segment is one file of the log archive, made of Zstandard frames: a header, then a metadata frame and a text frame
+ * for each block of lines. The header and metadata are skippable frames (RFC 8878, 3.1.2), so `zstd -dc` prints just
+ * the lines.
  */
 import { crc32 } from 'node:zlib'
 import type { BlockHead } from './line-block.ts'

@@ -33,7 +33,10 @@ export function isNameOfGpu({ named, aliases }: GenericResource, name: string): 
   return ids.some(cardId => cardId === id || (/^(GPU|MIG)-./.test(id) && cardId?.startsWith(id) === true))
 }
 
-/** A generic reservation decides the number of cards, because files for Swarm add `gpus: all` to get access to them. */
+/**
+ * The GPUs that a task asks for, if any. A generic resource reservation overrides the count of device requests, because
+ * stack files for Swarm add `gpus: all` only to get access to the reserved cards.
+ */
 export function gpuDemandOf(spec: TaskSpec | undefined): GpuDemand | undefined {
   const requests = spec?.container?.host?.deviceRequests.filter(asksForGpus) ?? []
   const generic = spec?.resources?.reservations?.generic.find(({ kind, discrete }) => isGpuKind(kind) && discrete)

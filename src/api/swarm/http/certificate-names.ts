@@ -7,7 +7,7 @@ export function wildcardOver(host: string): string {
   return host.replace(/^[^.]+/, '*')
 }
 
-/** Name of the secret with the authority's certificate for a host. */
+/** Name of the secret that stores a host's ACME certificate. */
 export function certificateSecretName(host: string): string {
   return `certificate.${host.replace('*', '_')}`
 }
@@ -17,7 +17,10 @@ export function challengeRecordOf(host: string): string {
   return `_acme-challenge.${host.replace(/^\*\./, '')}`
 }
 
-/** A name that points at the ingress nodes if the host does: the target of the NS record. */
+/**
+ * The target of the NS record that delegates the DNS-01 challenge to the ingress nodes: the host itself, or a name that
+ * its wildcard covers.
+ */
 export function nameServerOf(host: string): string {
   return host.replace('*', 'acme')
 }

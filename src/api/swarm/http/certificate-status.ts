@@ -6,8 +6,8 @@ const SHORT_LIFETIME_MS = 10 * 24 * 3_600_000
 /** Part of the lifetime over which the renewals of certificates that were ordered together are spread. */
 const SPREAD = 1 / 20
 /**
- * Bounds for the CA's suggested renewal time, so that a wrong one causes neither an order loop nor an expiry. CAs
- * backdate certificates by an hour.
+ * Bounds for the CA's suggested renewal time, so that a wrong one causes neither an order loop nor an expiry.
+ * WINDOW_MARGIN is a fraction of the lifetime. AGE_MIN_MS allows for CAs backdating certificates by an hour.
  */
 const WINDOW_MARGIN = 1 / 10
 const AGE_MIN_MS = 2 * 3_600_000

@@ -48,7 +48,7 @@ export interface HttpTransport {
 /** Whether to verify certificates against the node's trusted CAs; or a secret with the CA to use instead. */
 export type HttpVerify = boolean | { readonly secret: string }
 
-/** `auto`: from the cluster's certificate authority; `off`: plain HTTP only; else the certificate in a secret. */
+/** `auto`: a certificate from the configured ACME CA; `off`: plain HTTP only; else the certificate in a secret. */
 export type HttpTls = 'auto' | 'off' | { readonly secret: string }
 
 /** Where requests go, and what happens to them. */

@@ -6,7 +6,9 @@ import type { Pcre } from '../../../base/go-regexp/go-regexp-pcre.ts'
  */
 export type HttpStep =
   | { readonly kind: 'allow'; readonly addresses: readonly string[]; readonly status?: number }
-  /** Refuses other values of `Host`, or of the first of `headers` that the request has. */
+  /**
+   * Refuses hosts that are not in `hosts`. The host is read from the first of `headers` present, or else from `Host`.
+   */
   | { readonly kind: 'allowedHosts'; readonly hosts: readonly string[]; readonly headers: readonly string[] }
   | ({ readonly kind: 'rate' } & Rate)
   /** Limits concurrent requests, per node. */
@@ -20,7 +22,7 @@ export type HttpStep =
   | { readonly kind: 'www'; readonly change: 'add' | 'drop' }
   /** Redirects plain HTTP to HTTPS. */
   | { readonly kind: 'redirectScheme'; readonly permanent: boolean }
-  /** Redirects when the rewrite changes the whole URL. */
+  /** Applies the rewrite to the full URL, and redirects if the result differs. */
   | { readonly kind: 'redirectRegex'; readonly rewrite: Rewrite; readonly permanent: boolean }
   | { readonly kind: 'redirectPaths'; readonly redirects: readonly PathRedirect[] }
   /** Removes the first prefix that matches. */

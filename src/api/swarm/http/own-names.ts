@@ -20,7 +20,7 @@ export type Name = (typeof NAMES)[number]
 /** Groups of labels that end with the name of a header. */
 const HEADER_GROUPS = ['headers', 'request-headers'] as const
 export type HeaderGroup = (typeof HEADER_GROUPS)[number]
-/** The only words for on and off that 0.1.0 takes as such. */
+/** By label name: the only boolean values that version 0.1.0 understands. */
 const SWITCHES_IN_0_1_0: ReadonlyMap<string, RegExp> = new Map([
   ['tls', /^off$/],
   ['redirect', /^off$/i],

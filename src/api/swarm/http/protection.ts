@@ -20,7 +20,10 @@ export const VERIFY_REMEDY =
   'name its authority with shoal.http.verify=secret:NAME and its host with shoal.http.server-name, or accept any ' +
   'certificate with shoal.http.verify=false'
 
-/** Traefik reads only these labels, so any other is there for the `constraints` of one of several instances. */
+/**
+ * The labels that Traefik itself reads. Any other `traefik*` label is assumed to select one of several Traefik
+ * instances through its `constraints` setting.
+ */
 const TRAEFIK_OWN = /^traefik\.(?:enable$|(?:http|tcp|udp|tls|docker|swarm|frontend|backend)\b)/i
 const PRIVATE_WORD = /intern(?!et)|intranet|private|(?<![a-z])(?:int|lan|vpn|local)(?![a-z])/i
 
@@ -198,8 +201,8 @@ function widerClaim(gone: HttpRoute, claims: readonly Claim[]): Claim | undefine
 }
 
 /**
- * Tells whether a later claim leads to the application of an earlier one: to the same port of the same service, of one
- * that takes its routes, or of one that replaces it in its stack, as in a rename.
+ * Returns a test for whether a later claim reaches the same application as an earlier one. The port must match, and the
+ * service must be the same, take over the earlier one's routes, or replace it in its stack, as in a rename.
  */
 function successorTest(
   before: readonly Service[],

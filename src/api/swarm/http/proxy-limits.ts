@@ -5,7 +5,7 @@ import { badValue, type Label } from './http-values.ts'
 import { readTimeout, TIMEOUT_MAX_MS } from './own-transport.ts'
 
 const HEADER_KIB_MIN = 16
-/** Each request under way holds buffers of this size. */
+/** Upper bound for the configured header size, because each in-flight request holds buffers of that size. */
 const HEADER_KIB_MAX = 256
 
 /** Cluster labels with timeouts and sizes for all routes. */
@@ -30,7 +30,10 @@ const DEFAULTS: HttpLimits = {
   headerBytes: 65_536,
 }
 
-/** 0 for a label that is absent or empty. @throws ShoalError `invalid-spec` */
+/**
+ * Reads the limits from the cluster's labels. An absent or empty label gives 0, which stands for the default.
+ * @throws ShoalError `invalid-spec`
+ */
 export function readLimits(labels: Labels): HttpLimits {
   return eachLimit(limit => {
     const label = { name: LIMIT_LABELS[limit], value: labels[LIMIT_LABELS[limit]] ?? '' }

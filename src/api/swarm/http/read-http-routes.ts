@@ -32,8 +32,8 @@ export function isRoutedByDefault(labels: Labels): boolean {
 }
 
 /**
- * The routes that a service's labels ask for: those of `shoal.http` if they have a host, else those of Traefik.
- * @throws ShoalError `invalid-spec` for an invalid label, or one that protects the service and could not take effect
+ * The routes that a service's labels ask for: from the `shoal.http.*` labels if these name a host, else from Traefik's.
+ * @throws ShoalError `invalid-spec` for an invalid label, or an access control label that could not take effect
  */
 export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}): HttpRoutes {
   const [port, ...others] = new Set(ports)

@@ -35,7 +35,10 @@ const REMEDIES: Readonly<Record<RefusalCause, (host: string, acme: AcmeSettings)
     'CNAME, keep any TXT record at that name; for a slow provider, raise its PROPAGATION_TIMEOUT',
 }
 
-/** Prefix of an HTTP ingress fault. Nodes report faults as text, so they are recognised by prefix. */
+/**
+ * Prefix of the fault that a node reports when it cannot switch to a newly installed HAProxy. Faults are plain text, so
+ * they are recognised by prefix.
+ */
 export const UPDATE_FAULT = 'HAProxy was updated, but the earlier one serves on'
 
 /** Why the order was refused. Undefined if the challenge failed, or if only a later version knows the cause. */

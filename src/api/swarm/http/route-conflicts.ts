@@ -3,8 +3,8 @@ import type { Labels } from '../labels/label-values.ts'
 import { normalPath, type HttpRoute } from './http-route.ts'
 
 /**
- * Service label that names another service. This one may declare the same routes, and takes them over while it has a
- * ready task.
+ * Service label whose value names another service. The labelled service may declare the same routes as that one, and
+ * serves them instead while it has a ready task.
  */
 export const TAKES_ROUTES_FROM = 'shoal.takes-routes-from'
 
@@ -62,7 +62,10 @@ export function certificateKey({ host }: HttpRoute): string {
   return `tls:${host}`
 }
 
-/** When a service got a route or certificate. `laterMs` lists only those that it got after `sinceMs`. */
+/**
+ * When a service first claimed a route or certificate: the key's time in `laterMs`, which lists only the claims made
+ * after `sinceMs`, or else `sinceMs`.
+ */
 export function claimedAtMs({ sinceMs, laterMs }: RouteTimes, key: string): number {
   return laterMs[key] ?? sinceMs
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { HttpMiddlewares, HttpRoute } from './http-route.ts'
 import type { HttpStep } from './http-step.ts'
 
-/** Names of the secrets with the users of a route. */
+/** Names of the secrets that hold a route's basic auth users. */
 export function userSecretsOf({ middlewares: { steps = [] } }: HttpRoute): readonly string[] {
   return steps.flatMap(step => (step.kind === 'auth' && 'secret' in step.users ? [step.users.secret] : []))
 }
@@ -22,7 +22,10 @@ export function middlewareNames({
   return [...new Set(steps.map(({ kind }) => kind)), ...Object.keys(others)]
 }
 
-/** Whether `one` lets clients in that `other` keeps out. */
+/**
+ * Whether `other` has an access control (IP allow list, basic auth or forward auth) that `one` lacks or configures
+ * differently.
+ */
 export function lacksGuardOf(one: HttpMiddlewares, other: HttpMiddlewares): boolean {
   const present = guardsOf(one)
   return guardsOf(other).some(guard => !present.some(each => isDeepStrictEqual(each, guard)))

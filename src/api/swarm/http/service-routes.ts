@@ -34,7 +34,10 @@ export class ServiceRoutes {
     return typeof read === 'string' ? [] : read.routes
   }
 
-  /** Like of(), but also empty if the cluster keeps the service's routers private. */
+  /**
+   * Like of(), but also empty if the routes come from Traefik routers without `traefik.enable`, and the cluster
+   * requires that label.
+   */
   served({ spec }: Pick<Service, 'spec'>, cluster: Cluster | undefined): readonly HttpRoute[] {
     const routes = this.of({ spec })
     if (spec === undefined || routes.length === 0 || isExposedByDefault(cluster)) return routes

@@ -30,9 +30,12 @@ export interface Settlement {
   readonly served: readonly Claim[]
   /** Routes that another service had first. */
   readonly lost: ReadonlyMap<HttpRoute, string>
-  /** Routes that the other side of a takeover serves at the moment. */
+  /**
+   * Routes that are inactive because of `shoal.takes-routes-from`: the old service's while the new one is ready,
+   * otherwise the new service's.
+   */
   readonly standby: ReadonlyMap<HttpRoute, string>
-  /** The route whose `tls` counts, by host. */
+  /** For each host, the route whose `tls` setting selects the certificate. */
   readonly certificates: ReadonlyMap<string, HttpRoute>
   /** Routes that are served with another certificate than they ask for. */
   readonly overruled: ReadonlyMap<HttpRoute, string>

@@ -11,7 +11,10 @@ const PATTERNS_MAX = 20
 /** HAProxy's replacements know `\0` to `\9`. */
 const GROUP_MAX = 9
 const TEMPLATE_LENGTH_MAX = 2_000
-/** Every buffer of the proxy grows by the headers of the route that adds the most. */
+/**
+ * Limit for the headers that one route adds, because all of the proxy's buffers are enlarged to fit the route that adds
+ * the most.
+ */
 const ADDED_HEADER_BYTES_MAX = 32_768
 
 /** Text and other formats that gzip makes much smaller. Streams of events are left out: proxies may hold them back. */
@@ -110,7 +113,10 @@ export function readRewrite(regex: Label, replacement: Label, escaped = ''): Rew
   return { pattern, template }
 }
 
-/** Undoes a stack file's leftover `$$` escaping. That is safe because no URL has a dollar sign before a brace. */
+/**
+ * A label's regex replacement, with a stack file's leftover `$$` escaping undone: `$${1}` becomes `${1}`. That is safe
+ * because no URL has a literal dollar sign before a brace.
+ */
 export function replacementOf(label: Label): string {
   return label.value.trim().replaceAll('$$', () => '$')
 }

@@ -1,4 +1,7 @@
-/** What `swarm adopt` adds to keep a service with its data. The stack file lacks it, so deployments carry it over. */
+/**
+ * The placement settings that `swarm adopt` adds to keep a service on the node with its data. The stack file lacks
+ * them, so deployments carry them over.
+ */
 import { make } from '../../codec/codec.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 import { FOLLOW_LABEL } from '../volume/volume-labels.ts'

@@ -24,7 +24,10 @@ export function keepClosedPorts(before: Cluster | undefined, spec: ClusterSpec):
   return { ...spec, annotations: { ...annotations, labels: { [CLOSED_PORTS]: kept, ...annotations.labels } } }
 }
 
-/** What `shoal status` says about ports that are open although nobody chose that; else undefined. */
+/**
+ * The `shoal status` note if the node-to-node ports are open to other hosts, because the label is unset or some nodes
+ * are too old to close them; else undefined.
+ */
 export function openPortsNote(cluster: Cluster | undefined, nodes: readonly Node[]): string | undefined {
   if (closesPorts(cluster)) {
     const older = nodes.filter(node => node.description !== undefined && !supports(node, 'closed-ports')).length

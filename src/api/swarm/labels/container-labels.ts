@@ -13,8 +13,8 @@ export function misplacedText(label: string): string {
 }
 
 /**
- * The labels that restrict a service's ports. Those of its containers count too, so that one Compose file works with
- * `docker compose`, which leaves out the labels of the service.
+ * The labels that restrict which sources may reach a service's ports. Container labels count too, so that the same file
+ * also works with `docker compose`, which ignores `deploy.labels`.
  */
 export function portLabelsOf(spec: Pick<ServiceSpec, 'annotations' | 'task'> | undefined): Labels {
   return portSourceLabels({ ...spec?.task?.container?.labels, ...spec?.annotations?.labels })

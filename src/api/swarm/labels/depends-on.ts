@@ -12,10 +12,10 @@ export const DEPENDS_ON_LABEL = 'shoal.depends-on'
 export type DependencyCondition = 'started' | 'healthy' | 'completed'
 
 export interface ServiceDependency {
-  /** Name from the stack file, or the full one. */
+  /** The service's name, with or without the stack prefix. */
   readonly name: string
   readonly condition: DependencyCondition
-  /** Ignored if the service does not exist or has failed permanently. */
+  /** Whether the dependency is ignored when its service does not exist or has failed permanently. */
   readonly isOptional: boolean
   /** Updates of the service restart its dependents. */
   readonly restarts: boolean

@@ -32,7 +32,10 @@ export interface ImagePolicy {
   readonly image: ImageReference & { readonly tag: string }
 }
 
-/** Undefined if the service asks for nothing. @throws ShoalError `invalid-spec` */
+/**
+ * Reads a service's image update policy. Undefined if `shoal.update` is absent or off.
+ * @throws ShoalError `invalid-spec`
+ */
 export function readImagePolicy(spec: ServiceSpec | undefined): ImagePolicy | undefined {
   const labels = spec?.annotations?.labels ?? {}
   const text = labels[IMAGE_POLICY_LABEL]?.trim().toLowerCase()

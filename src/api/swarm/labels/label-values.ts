@@ -36,7 +36,7 @@ export function durationLabelMs(labels: Labels, name: string): number | undefine
   return durationNs / NS_PER_MS
 }
 
-/** The result of `read`, or the message of its error. */
+/** The result of `read`, or the message if it throws a ShoalError. Other errors propagate. */
 export function orReason<T>(read: () => T): T | string {
   try {
     return read()

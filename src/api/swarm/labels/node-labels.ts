@@ -13,7 +13,10 @@ export interface Zone {
   readonly name: string
 }
 
-/** The zone of a node with these labels. Copies of volumes prefer another one, and the dashboard groups nodes by it. */
+/**
+ * The zone of a node with these labels. A volume's copies are preferably placed in another zone than the volume, and
+ * the dashboard groups nodes by zone.
+ */
 export function zoneOf(labels: Readonly<Record<string, string>>): Zone | undefined {
   for (const label of ZONE_LABELS) {
     const name = labels[label]

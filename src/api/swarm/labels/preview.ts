@@ -50,7 +50,10 @@ export function withPreviewMark(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name}${MARK}${id}`
 }
 
-/** The preview id in the name of a volume or an image, or of data that was set aside from such a volume. */
+/**
+ * Extracts the preview id that withPreviewMark() added to a volume or image name, even if a suffix such as `.removed`
+ * follows it.
+ */
 export function previewMarkOf(name: string): string | undefined {
   return MARKED.exec(name)?.[1]
 }

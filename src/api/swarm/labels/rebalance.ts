@@ -8,8 +8,8 @@ const REBALANCE_LABEL = 'shoal.rebalance'
 const DEFAULT_COOL_DOWN_MS = 60_000
 
 /**
- * How long a node must be ready before running tasks move to it, and the pause of the service after a failed move.
- * Undefined: tasks stay in place, as in Docker.
+ * The rebalancing cool-down: how long a node must be ready before running tasks move to it, and how long the service is
+ * not rebalanced after a failed move. Undefined: tasks stay in place, as in Docker.
  */
 export function rebalanceMsOf(service: Service, cluster: Cluster | undefined): number | undefined {
   const text = service.spec?.annotations?.labels[REBALANCE_LABEL] ?? cluster?.spec?.annotations?.labels[REBALANCE_LABEL]

@@ -9,7 +9,8 @@ import type { Annotations, ServiceSpec } from '../../generated/specs.ts'
 const AUTOMATION_LABEL =
   /^(?:swarm\.cronjob\.|shoal\.(?:cronjob\.|update$|update\.(?:every|window|min-age)|volume\.backup\.|http\.acme-))/
 /**
- * Resource types that only grant access or record something. Any other type may cause sending, fetching or deleting.
+ * The resource types that a trial restore keeps, because they only grant access or record something. Any other type
+ * could make the trial cluster send, fetch or delete something.
  */
 const PASSIVE_TYPES = ['token', 'trust', 'sign-on', 'removed-services']
 

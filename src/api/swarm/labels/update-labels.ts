@@ -27,7 +27,7 @@ export interface UpdateLabels {
   readonly checksResponses: boolean
   /** How long a new task may answer with errors. */
   readonly warmUpMs: number
-  /** How long a new task may take to listen on its port; 0: nothing waits for that. */
+  /** How long to wait for a new task to start listening on its port; 0: do not wait. */
   readonly listenTimeoutMs: number
   /** How long an update may make no progress before it fails; 0: without a limit. */
   readonly progressTimeoutMs: number

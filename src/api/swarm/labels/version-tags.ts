@@ -1,5 +1,5 @@
 const VERSION_TAG = /^(v?)(\d{1,15}(?:\.\d{1,15}){0,3})(?:_(\d{1,15})(?=-|$))?([-_].*)?$/
-/** `-dev` and `-nightly` name variants that are followed like `-alpine`. */
+/** A prerelease suffix. `-dev` and `-nightly` are not included: they count as image variants, like `-alpine`. */
 const PRERELEASE = /[-_](alpha|beta|pre|preview|rc)(?:[.-]?(\d{1,15}))?(?=[-_.]|$)/i
 const UNSTABLE = /\b(dev|edge|nightly|snapshot|canary|unstable)/i
 /** A build counter at the end of a tag. Other trailing numbers name a variant, as in `-pg16` and `-jdk21`. */
@@ -9,7 +9,7 @@ const STAGES = ['alpha', 'beta', 'pre', 'preview', 'rc']
 export interface TagVersion {
   /** Equal for tags that one can upgrade between: prefix, count of numbers, and suffix without a prerelease. */
   readonly form: string
-  /** The first three numbers. */
+  /** major.minor.patch, padded with zeros: "1.4.0" for "v1.4-alpine". */
   readonly release: string
   /** All parts of the dotted version: [1, 4, 2] for "v1.4.2-alpine". */
   readonly numbers: readonly number[]
@@ -51,8 +51,9 @@ export function tagsFrom(
 }
 
 /**
- * The highest release in the range that is above `currentTag`, but is never deployed because it has another form.
- * @returns also whether the forms differ only in numbers, such as a commit's id or the version of a base image
+ * Finds a release in the range that is above `currentTag`, but is never deployed because it has another `form`. The
+ * highest with a similar form is preferred, then the highest stable one.
+ * @returns the tag, and `isSimilar` if the forms differ only in numbers, such as a commit id or a base image version
  */
 export function higherOfOtherForm(
   currentTag: string,

@@ -19,7 +19,9 @@ export interface BackupSettings {
 const SETTINGS_BYTES_MAX = 64 * 1024
 export const S3_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_DEFAULT_REGION']
 const PASSED_ON = [...S3_VARIABLES, 'RESTIC_COMPRESSION', 'RESTIC_PACK_SIZE', 'HTTPS_PROXY', 'HTTP_PROXY']
-/** The secret with the repository of the cluster's backups. It also serves volumes whose labels name none. */
+/**
+ * Name of the secret with the repository settings for cluster backups. Volumes whose labels name no secret use it too.
+ */
 export const CLUSTER_BACKUP_SECRET = 'shoal.backups'
 /** The key that seals the cluster's state inside the repository. Workers never get it. */
 export const STATE_KEY_VARIABLE = 'SHOAL_STATE_KEY'

@@ -13,7 +13,10 @@ import {
 
 const LOOKS_LIKE_VOLUME_LABEL = /^\s*shoal[._-]volumes?[._-]/i
 
-/** Labels of volumes that are invalid, or ask for copies that would never be made. */
+/**
+ * Error messages for a service's volume labels that are invalid, misspelled, set on its containers, or without effect
+ * because the volume is not sticky.
+ */
 export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   const service = { spec }
   const serviceLabels = volumeLabels(spec.annotations?.labels)

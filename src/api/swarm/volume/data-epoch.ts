@@ -1,4 +1,7 @@
-/** Data that is set aside becomes an ordinary volume: `NAME.epoch-N`, `NAME.copy` or `NAME.removed`, then `…-2`. */
+/**
+ * Name suffix of data that a node sets aside (keeps as an ordinary volume): `NAME.epoch-N`, `NAME.copy` or
+ * `NAME.removed`, followed by `-2` and so on if that name is taken.
+ */
 const SUFFIX = /\.(epoch-\d+|copy|removed)(?:-\d+)?$/
 
 /**

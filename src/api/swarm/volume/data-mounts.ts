@@ -22,7 +22,10 @@ export function dataMountsOf(container: ContainerSpec | undefined): readonly Mou
   )
 }
 
-/** Whether a task is a `shoal up` replica with persistent data. Such a task is treated like a Compose container. */
+/**
+ * Whether a task is a `shoal up` replica with persistent data. Such a task is treated like a Compose container: for
+ * example, its replacements keep its host name.
+ */
 export function isStatefulReplica({ serviceAnnotations, spec, oneOff, jobIteration }: Task): boolean {
   const isReplica = oneOff === undefined && jobIteration === undefined
   return isReplica && isComposeService(serviceAnnotations) && dataMountsOf(spec?.container).length > 0

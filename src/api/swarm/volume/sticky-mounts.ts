@@ -6,7 +6,10 @@ import { serviceMode } from '../task-state.ts'
 import { expandTemplate } from '../template.ts'
 import { storedVolumeSettings, volumeLabels } from './volume-labels.ts'
 
-/** A name with these fields differs for each node or task, so no later task looks for the same data. */
+/**
+ * Template fields that make a volume name differ for each node or task. Such a volume is not sticky, since no later
+ * task looks for the same data.
+ */
 const NOT_PER_SLOT = /\.Node\b|\.Task\.(?:ID|Name)\b/
 
 export interface StickyMount {

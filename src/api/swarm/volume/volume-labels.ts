@@ -32,7 +32,10 @@ const COPIES_MAX = 5
 const EVERY_DEFAULT_MS = 10 * 60_000
 const EVERY_MIN_MS = 5_000
 const FREEZE_DEFAULT_MS = 5_000
-/** A lease must outlast an election and the reconnect of the agent. */
+/**
+ * Minimum failover time. It is the duration of the node's lease on the volume, which must outlast a leader election and
+ * the agent's reconnect.
+ */
 const FAILOVER_MIN_MS = 15_000
 
 /** The settings of a sticky volume: labels of its service or, overriding them, of its mount. */
@@ -45,7 +48,10 @@ export interface VolumeSettings {
   readonly everyMs: number
   /** Longest freeze of the containers for a copy or backup; 0: they are not frozen. */
   readonly freezeMs: number
-  /** Duration of the node's lease, for automatic failover. Undefined: a copy takes over only on request. */
+  /**
+   * For automatic failover: the duration of the lease that the volume's node must renew, or else kill the volume's
+   * containers. Undefined: a copy takes over only on request.
+   */
   readonly failoverMs: number | undefined
   /** Shell commands that run in the container around a copy or backup; '' for none. */
   readonly before: string
@@ -53,7 +59,7 @@ export interface VolumeSettings {
   readonly backup: BackupPolicy
 }
 
-/** The labels that are settings of volumes. */
+/** Merges the `shoal.volume.*` labels of several label sets. Later sets override earlier ones. */
 export function volumeLabels(...layers: readonly (Labels | undefined)[]): Labels {
   return Object.fromEntries(
     layers.flatMap(labels => Object.entries(labels ?? {})).filter(([key]) => key.startsWith(VOLUME_LABEL_PREFIX)),
@@ -94,7 +100,10 @@ export function storedVolumeSettings(labels: Labels): VolumeSettings {
   }
 }
 
-/** Whether the labels of a service, mount or container override the rule against two servers on the same files. */
+/**
+ * Whether the labels of a service, mount or container set SINGLE_WRITER_LABEL to false, which lets two database servers
+ * use the same files.
+ */
 export function allowsSeveralWriters(labels: Labels | undefined | null): boolean {
   return orReason(() => flagLabel(labels ?? {}, SINGLE_WRITER_LABEL, true)) === false
 }

@@ -7,7 +7,10 @@ export function isCuttingOver({ move }: Volume): boolean {
   return move !== undefined && move.phase !== 'copying'
 }
 
-/** Whether no task may get the volume now: its tasks are stopped for a move, or its first data is being restored. */
+/**
+ * Whether no task may mount the volume now: its tasks are stopped for a move, or it has no data yet and is being
+ * restored.
+ */
 export function isClosedToTasks(volume: Volume): boolean {
   return isCuttingOver(volume) || (volume.move !== undefined && !volume.hasData)
 }
@@ -76,14 +79,15 @@ export function isRestarting({ stoppedAtMs, epochAtMs, move }: Volume): boolean 
 }
 
 /**
- * The newest checkpoint (set at each copy and backup) that the volume's node has reported; a disk with an older one has
- * gone back in time. 0 if it predates the data's current epoch, since a leader of 0.3.0 does not clear it.
+ * The newest checkpoint (set at each copy and backup) that the volume's node has reported; a disk with an older one was
+ * reverted to an earlier state. 0 if it predates the data's current epoch, since a leader running 0.3.0 does not clear
+ * it.
  */
 export function requiredCheckpointMs({ checkpointMs = 0, epochAtMs }: Volume): number {
   return checkpointMs > epochAtMs ? checkpointMs : 0
 }
 
-/** The volume without the keys of its transfers, which only source and target may know. */
+/** The volume without the secret keys of its running move and copy, which only the source and target nodes may know. */
 export function withoutKeys(volume: Volume): Volume {
   const { move, copying } = volume
   return {

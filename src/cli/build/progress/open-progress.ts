@@ -13,7 +13,7 @@ const TIME_FIELDS: readonly string[] = ['started', 'completed', 'timestamp']
 /** Shows a build on standard error. */
 export interface Progress {
   readonly steps: BuildSteps
-  /** Nothing but failures is printed as text. */
+  /** True in the modes without human-readable progress: quiet, none and rawjson. Failures are still printed. */
   readonly isQuiet: boolean
   readonly printsId: boolean
   show(status: BuildStatus): void

@@ -26,7 +26,9 @@ export class TerminalProgress {
     this.#startedMs = context.clock.monotonicMs()
   }
 
-  /** Notes a status update. The first call starts the periodic redraw. */
+  /**
+   * Call after each status update: refines the clock lag estimate, and starts the periodic redraw if it is not running.
+   */
   changed(): void {
     const { clock } = this.#context
     for (const { vertex } of this.#steps.all) this.#lagMs = Math.min(this.#lagMs, clock.nowMs() - msOf(vertex.started))

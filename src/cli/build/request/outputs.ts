@@ -30,7 +30,7 @@ export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flag
   if ((flags.push || flags.load || outputs.length === 0) && !hasImage()) outputs.push({ type: 'image', attrs: {} })
   for (const tag of flags.tag) parseReference(tag)
   const annotations = Object.fromEntries(flags.annotation.filter(text => text !== '').flatMap(readAnnotation))
-  // Annotations live in manifests, which the image store does not keep.
+  // Annotations are applied only with --push or --output: they live in manifests, which the image store does not keep.
   const keepsAnnotations = flags.push || flags.output.length > 0
   if (!keepsAnnotations && flags.annotation.length > 0)
     printError(context, 'WARNING: --annotation only counts with --push or --output')
@@ -56,7 +56,7 @@ export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flag
 function isBelowWorkingDirectory(path: string): boolean {
   const real = (each: string): string => {
     if (existsSync(each)) return realpathSync.native(each)
-    // A drive that does not exist is its own parent.
+    // Stop at the root, which is its own parent. On Windows it may be a drive that does not exist.
     return dirname(each) === each ? resolve(each) : join(real(dirname(each)), basename(each))
   }
   return (pathWithin(real('.'), real(path)) ?? '') !== ''

@@ -7,8 +7,8 @@ import type { RpcMethod } from '../../../base/rpc.ts'
 import type { SocketCall } from '../../../platform/rpc/socket-server.ts'
 
 /**
- * A path below a folder, with one character for each byte (Latin-1), because names need not be UTF-8. Such texts sort
- * in byte order, as the other side expects.
+ * A path below a folder, with one character for each byte (Latin-1), because names need not be UTF-8. Such strings sort
+ * in byte order, as the daemon expects.
  */
 export type BytePath = string
 

@@ -141,7 +141,10 @@ class Listing {
   }
 }
 
-/** Files may vanish during a listing, and what is left out need not be readable. */
+/**
+ * Returns undefined if the file has vanished during the listing, or if it is unreadable but left out of the context
+ * anyway.
+ */
 function unlessGone<T>(read: () => T, isLeftOut: boolean): T | undefined {
   try {
     return read()

@@ -45,7 +45,10 @@ class FolderWriter implements Disposable {
   readonly #root: BytePath
   readonly #deps: ReceiveDeps
   readonly #folders = new Map<BytePath, ClientFile>()
-  /** Inodes of the folders: some file systems have several spellings for one name. */
+  /**
+   * Inodes of this transfer's folders. Paths cannot identify them, because some file systems accept several spellings
+   * of a name.
+   */
   readonly #folderInodes = new Set<bigint>()
   readonly #listed = new Set<BytePath>()
   readonly #files = new Set<BytePath>()
@@ -107,7 +110,7 @@ class FolderWriter implements Disposable {
       fs.linkSync(source, this.#preparePath(path))
     }
     if (this.#deps.isMirror === true) this.#removeUnlistedFiles()
-    // The innermost first: a folder may be read-only, and each new file changes its time.
+    // Set the folders' metadata last, innermost first: a folder may be read-only, and each new file changes its mtime.
     for (const [path, stat] of [...this.#folders].reverse()) {
       const place = fsPathOf(this.#root, path)
       this.#deps.attributes.write(place, stat.xattrs)

@@ -28,7 +28,10 @@ import { dataOf } from './ssh-agents.ts'
 
 const SERVING = 1
 const OUTPUT_HEADER = 'buildkit-attachable-exporter-id'
-/** Signals that all platforms come in one transfer. Otherwise mode=delete for each would remove the others. */
+/**
+ * The daemon sets this header if it sends all platforms in one transfer. mode=delete requires that, or each platform's
+ * transfer would delete the others' files.
+ */
 const MULTI_PLATFORM_HEADER = 'buildkit-exporter-multi-platform'
 /** The host name under which daemons request Docker Hub's credentials. */
 const HUB_SERVER = 'registry-1.docker.io'

@@ -25,7 +25,10 @@ const AGENT_START_POLLING = { intervalMs: 10, timeoutMs: 20_000 }
 const WINDOWS_AGENT = '\\\\.\\pipe\\openssh-ssh-agent'
 const PIPE = /^[\\/]{2}[^\\/]+[\\/]pipe[\\/]/
 
-/** The agents of `--ssh`. Key files get an agent of their own, so that no key leaves this host. */
+/**
+ * The SSH agents that `--ssh` forwards to a build. Key files are loaded into a temporary local ssh-agent, so that no
+ * key leaves this host.
+ */
 export class SshAgents implements AsyncDisposable {
   readonly #context: CliContext
   readonly #sockets = new Map<string, string>()

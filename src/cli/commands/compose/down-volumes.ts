@@ -59,7 +59,7 @@ export async function findVolumes(folder: FolderStack, leaving: readonly Service
   const found: PlacedVolume[] = []
   for (const { name, node } of new Map(all.map(each => [`${each.name} ${each.node}`, each])).values()) {
     const volume = await api.get(routeOf(name), { node }).catch((error: unknown) => {
-      // The volume of another stack may be on a node that is down.
+      // Ignore errors for volumes without this stack's prefix: another stack's volume may be on a node that is down.
       if ((error instanceof ShoalError && error.kind === 'not-found') || !name.startsWith(`${stack}_`)) return undefined
       throw error
     })

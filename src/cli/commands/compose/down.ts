@@ -18,7 +18,10 @@ import {
 } from './folder-stack.ts'
 import { removeInOrder } from './dependency-order.ts'
 
-/** Exit status of `__guard-down` if the stack is deployed. On any other status, deploy/bin/shoal stops the host. */
+/**
+ * Exit status of `__guard-down` if this folder's stack is deployed. On any other status, deploy/bin/shoal goes ahead
+ * with `shoal down`, which stops everything on the host.
+ */
 const EXIT_DEPLOYED = 3
 /** The guard times out, so that `shoal down` works while the cluster is unreachable. */
 const GUARD_TIMEOUT_MS = 10_000
@@ -62,7 +65,10 @@ export const COMPOSE_DOWN = command({
   },
 })
 
-/** A check before `shoal down`, which stops everything on the host: fails if the user may have meant `compose down`. */
+/**
+ * A check before `shoal down`, which stops everything on the host. Fails if this folder's stack is deployed, since the
+ * user may have meant `compose down`.
+ */
 export const GUARD_DOWN = command({
   usage: '',
   examples: ['shoal __guard-down'],

@@ -134,7 +134,10 @@ export const COMPOSE_CP = command({
   },
 })
 
-/** Deploys a service without replicas, and starts its dependencies. Standard output stays free for the command. */
+/**
+ * Deploys a service with zero replicas, and starts its dependencies. Progress goes to stderr, so that stdout has only
+ * the output of the user's command.
+ */
 async function deployStopped(folder: FolderStack, name: string, flags: FolderFlags): Promise<Service> {
   const { context, stack } = folder
   const options = { ...flags, build: true, pull: false, 'no-recreate': true, startsDependenciesOnly: true }

@@ -32,7 +32,7 @@ export interface FolderStack extends Disposable {
   readonly context: CliContext
   readonly stack: string
   readonly services: readonly Service[]
-  /** Undefined if the stack was named, so that no file was read. */
+  /** The loaded Compose files. Undefined if none was read, because --project-name gave the stack's name. */
   readonly project: LoadedFolder | undefined
   /** The services for which `compose pull` or `compose build` has found an image that is not deployed yet. */
   readonly pulled: PulledServices
@@ -49,7 +49,8 @@ interface LoadedFolder {
 }
 
 /**
- * Loads the Compose files. By default it omits the data of secrets, so that no secret's command runs.
+ * Loads the Compose files. By default it omits the values of secrets, so that the commands that produce them do not
+ * run.
  * @param services these are loaded whatever their profile
  */
 export async function loadFolder(

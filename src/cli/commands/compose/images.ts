@@ -117,8 +117,9 @@ export const COMPOSE_PUSH = command({
 })
 
 /**
- * The image that Compose would run for a service, if it differs from the deployed one: the file names another, or one
- * was pulled or built since. Upgrade guides run migrations with the new image before they deploy it.
+ * The image for `compose run`, built or pinned to its digest here, if it differs from the deployed one: the file names
+ * another, or one was pulled or built since. Applications' upgrade guides run migrations with the new image before
+ * deploying it.
  */
 export async function newerImage(
   folder: FolderStack,

@@ -123,7 +123,8 @@ export const COMPOSE_RESTART = command({
   run: async (baseContext, { words, flags }) => {
     using folder = await openFolderStack(baseContext, flags)
     const services = servicesNamed(folder, words)
-    // Both a job's rollback and `compose stop` save the replica count in a label; only the latter sets STOPPED_LABEL.
+    // A rollback scales a run-to-completion service (a "job" here) to zero. Like `compose stop`, it saves the replica
+    // count in HELD_REPLICAS_LABEL, but it does not set STOPPED_LABEL.
     const rolledBackJob = services.find(
       ({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] && !Spec.Labels[STOPPED_LABEL],
     )
@@ -158,7 +159,10 @@ export const COMPOSE_SCALE = command({
   },
 })
 
-/** The named services, or else those of the files and active profiles. */
+/**
+ * The named services, or else those of the files and active profiles. Throws if the stack seems to be another
+ * project's.
+ */
 async function servicesToEnd(
   folder: FolderStack,
   verb: string,
@@ -174,7 +178,8 @@ async function servicesToEnd(
 }
 
 /**
- * Stops services, except completed jobs, which a later start would run again.
+ * Stops services by scaling them to zero. Skips those with a cron schedule, and those that have run to completion,
+ * which a later start would run again.
  * @param afterStopRequest runs for each service as soon as its stop is requested
  */
 async function stop(
@@ -199,7 +204,10 @@ async function stop(
   await warnIfFollowed(folder.context, folder.stack)
 }
 
-/** `shoal up` deploys mounted files as configs, secrets or images. */
+/**
+ * Whether the service may mount files from the project folder, which `shoal up` deploys as configs, secrets or image
+ * mounts.
+ */
 function hasProjectFiles({ Spec }: Service): boolean {
   const { Configs, Secrets, Mounts } = Spec?.TaskTemplate?.ContainerSpec ?? {}
   return Boolean(Configs?.length || Secrets?.length || Mounts?.some(({ Type }) => Type === 'image'))

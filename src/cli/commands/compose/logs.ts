@@ -24,8 +24,8 @@ export const COMPOSE_LOGS = command({
     using folder = await openFolderStack(baseContext, flags)
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
-    // HELD_REPLICAS_LABEL marks stopped services and rolled-back jobs, whose tasks were removed. Only a search of kept
-    // logs finds their output, and `since` (here Unix time 1) triggers one.
+    // HELD_REPLICAS_LABEL marks services that `compose stop` or a rollback scaled to zero, so their tasks were removed.
+    // Only a search of the nodes' archived logs finds their output, and `since` (here Unix time 1) triggers one.
     const mayHaveRemovedTasks =
       !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
     const options = {

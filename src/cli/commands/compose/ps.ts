@@ -78,7 +78,7 @@ export const COMPOSE_PS = command({
 /** The tasks that run or are about to; with `withEnded` also the last one of each replica that has none. */
 function currentTasks({ ID, Spec }: Service, all: readonly Task[], withEnded: boolean): readonly Task[] {
   const serviceTasks = all.filter(({ ServiceID }) => ServiceID === ID)
-  // A stopped service has no tasks, but Compose lists its container.
+  // A stopped service has no tasks, so return a placeholder: Compose would list its stopped container.
   if (withEnded && serviceTasks.length === 0 && isStopped(Spec))
     return [{ Slot: 1, Spec: Spec?.TaskTemplate, DesiredState: 'shutdown', Status: { State: 'shutdown' } }]
   const slotOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID

@@ -13,7 +13,7 @@ import { platformQuery } from '../../registry/platform-query.ts'
 import { imagePath } from './image-path.ts'
 
 const COMMAND_WIDTH = 45
-/** Reproducible builds date images before this moment; their age is shown as N/A. */
+/** The age of layers created up to this time is shown as N/A, because reproducible builds set such artificial dates. */
 const YEAR_2000_SECONDS = 946_684_800
 
 export const IMAGE_INSPECT = command({

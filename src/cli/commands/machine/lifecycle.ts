@@ -20,7 +20,8 @@ export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Com
       let current = ''
       let timedOutMachine: string | undefined
       const act = async (name: string): Promise<string> => {
-        // Rebooting further managers could cost the quorum.
+        // Once a restarted machine has not come back, restart no others: if they are managers, that could cost the
+        // quorum.
         if (timedOutMachine !== undefined)
           throw machineProblem(`${name}: not restarted, because ${timedOutMachine} has not come back`)
         const [machine, deps] = [namedMachine(context, (current = name)), machineDeps(context)]

@@ -42,7 +42,10 @@ export function namedMachines({ environment }: CliContext, names: readonly strin
   return [...new Map(all.map(machine => [machine.Name, machine])).values()]
 }
 
-/** Without names: the only cluster, or else the only machine. */
+/**
+ * The named machines. Without names: all machines of the only known cluster, or the only machine if there is no
+ * cluster.
+ */
 export function namedOrAllMachines(context: CliContext, names: readonly string[]): readonly KnownMachine[] {
   if (names.length > 0) return namedMachines(context, names)
   const known = new KnownMachines(context.environment)

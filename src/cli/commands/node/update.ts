@@ -97,7 +97,10 @@ async function confirmStops(context: CliContext, node: Node, isAgreed: boolean):
   throw new ShoalError('failed-precondition', 'not-confirmed', message)
 }
 
-/** Waits until a drained node runs no service tasks. Needs no timeout: the managers give each drain a deadline. */
+/**
+ * Waits until a drained node runs no service tasks, or is down. Needs no timeout: the managers give each drain a
+ * deadline.
+ */
 async function awaitEmpty(context: CliContext, nodeId: string): Promise<void> {
   let lastPrinted = ''
   const isEmpty = async (): Promise<boolean> => {

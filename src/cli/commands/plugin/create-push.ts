@@ -23,7 +23,7 @@ export const PLUGIN_CREATE = command({
     const missing = ['config.json', 'rootfs'].find(part => !existsSync(join(folder, part)))
     if (missing !== undefined) throw badUsage(`${join(folder, missing)} does not exist`)
     const tar = packPath(folder, { name: '.', isFollowed: true })
-    // An error reaches the request through the last stream.
+    // The callback can ignore errors: `pipeline` destroys the gzip stream with the error, which fails the request.
     const body = flags.compress ? pipeline(tar, createGzip(), () => undefined) : tar
     await context.api().post('/plugins/create', body, { name })
     print(context, name)

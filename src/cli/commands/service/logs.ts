@@ -24,7 +24,8 @@ export const SERVICE_LOGS = command({
   },
   run: async (context, { words: [ref = ''], flags }) => {
     const found = await findLogged(context, ref)
-    // `printLogs` gets the error instead of a stream, because a removed service or task may still have kept logs.
+    // Pass the not-found error to `printLogs` instead of throwing it: nodes may have archived the logs of a removed
+    // service or task.
     const stream =
       found === undefined
         ? new ShoalError('not-found', 'no-such-object', `no such task or service: ${ref}`)

@@ -20,7 +20,7 @@ interface Named {
 }
 const namesFromSpec = ({ Spec }: Named): readonly (string | undefined)[] => [Spec?.Name]
 
-/** API routes of lists, and the names in their items. */
+/** For each kind of object: the API route that lists it, and a function that extracts the names of one listed item. */
 const LISTS: Readonly<
   Record<
     Exclude<NameKind, 'contexts' | 'machines' | 'folder-services'>,

@@ -12,7 +12,7 @@ import { printUnlockKey, readSwarm, updateSwarm } from '../../swarm/swarm-api.ts
 import { DASHBOARD_FLAGS, HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 
-/** Docker has no such settings, so they are labels of the cluster. */
+/** The cluster label that stores each of these flags, since Docker's swarm spec has no fields for them. */
 const LABELS_BY_FLAG = {
   'closed-ports': CLOSED_PORTS,
   'immutable-secrets': IMMUTABLE_SECRETS,

@@ -52,7 +52,7 @@ async function findTask(context: CliContext, ref: string): Promise<string | unde
   return first.ID
 }
 
-/** Sort order: pending tasks, then running ones, then old ones. */
+/** Sort order: tasks that should run but do not, then running ones, then those that are no longer meant to run. */
 function rank({ DesiredState, Status }: Task): number {
   if (!['running', 'ready', 'complete'].includes(DesiredState ?? '')) return 2
   return Status?.State === 'running' ? 1 : 0

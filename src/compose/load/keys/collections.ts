@@ -8,7 +8,7 @@ import type { SourceInfo, Places } from './places.ts'
 import { isText, text } from './scalars.ts'
 import { refuse, type Reader, type Shape } from './shape.ts'
 
-/** Shorter prefixes match too many keys. */
+/** The shortest unknown key that "did you mean" matches as a prefix of a known key. Shorter ones match too many. */
 const PREFIX_LENGTH_MIN = 3
 
 /** A shape for each key of a type. The compiler checks that the table is complete. */

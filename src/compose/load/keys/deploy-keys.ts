@@ -12,7 +12,10 @@ import { deviceRequests } from './forms.ts'
 import { choice, duration, processors, ratio, size, text, integer } from './scalars.ts'
 import { nullable, composeOnly, type Shape } from './shape.ts'
 
-/** An enumerated value that only the managers check, because `docker stack deploy` sends any text. */
+/**
+ * An enumerated value. In version 3 files an unknown one is only a warning, because `docker stack deploy` sends any
+ * text for the managers to check.
+ */
 const lenientChoice = (...words: readonly string[]): Shape<string> => choice(words, true)
 
 const rollout = (actions: readonly string[]): Shape<RolloutModel> =>

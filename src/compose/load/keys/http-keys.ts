@@ -97,7 +97,7 @@ export const http: Shape<HttpModel> = {
   },
 }
 
-/** Refuses `x-shoal-http` within a shape, which would drop it like other extensions. */
+/** Makes a misplaced `x-shoal-http` key an error. `shape` alone would silently drop it, like any `x-` key. */
 export function withoutHttp<T>(shape: Shape<T>): Shape<T> {
   return {
     ...shape,

@@ -8,7 +8,9 @@ import { deduplicate, joinLists, listWithPositions, object, reportRepeated } fro
 import { choice, text, integer } from './scalars.ts'
 import { refuse, composeOnly, type Reader, type Shape } from './shape.ts'
 
-/** The budget cost of each port in a range. One range over all ports stays within the budget. */
+/**
+ * How many values each port of a range counts as towards the stack's size limit. One range over all ports still fits.
+ */
 const SHORT_FORM_VALUES = 3
 
 const longPort = object<PortModel>({

@@ -76,7 +76,7 @@ export const ratio: Shape<number> = {
   read: (tree, path, reader) => numberOf(tree, reader, path, 'a number'),
 }
 
-/** A number or a numeric text, which variables and the specification produce. */
+/** Reads a number or a numeric string: variables expand to strings, and the Compose specification allows them. */
 function numberOf(
   tree: Tree,
   reader: Reader,

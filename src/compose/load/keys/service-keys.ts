@@ -17,7 +17,7 @@ export interface EnvFileSource {
   readonly path: string
   /** False: the file is optional. */
   readonly required?: boolean
-  /** `raw`: only lines of NAME=value. */
+  /** `raw`: lines of NAME=value are taken literally, without unquoting or variable expansion. */
   readonly format?: string
 }
 /** A service in a file, including keys that the loader resolves and removes. */

@@ -32,7 +32,8 @@ function* tokensOf(text: string, lines: LineCounter, guard: ParseGuard): Generat
     isScalarText = type === 'scalar'
     if (INDICATORS.has(type ?? '')) indicators++
     else if (!BLANKS.has(type)) nodes++
-    // Nodes without indicators between them are errors, which cost as much as values.
+    // Estimate the number of values from indicators such as "," and ":". Nodes count too: without indicators between
+    // them they become parse errors, which cost as much as values.
     for (; values < Math.max(indicators, nodes / 2); values++) guard.value()
     for (const token of parser.next(lexeme)) {
       if (token.type === 'document') guard.document()

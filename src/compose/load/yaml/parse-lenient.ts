@@ -1,7 +1,7 @@
 import { LineCounter, isScalar, visit, type Document, type YAMLParseError } from 'yaml'
 import { parseDocuments, type ParseGuard } from './parse-documents.ts'
 
-/** Limit for repairs, each of which parses the file again. */
+/** The most lines that parseLenient() repairs by indenting them. Each repair parses the file again. */
 const REPAIRS_MAX = 100
 /** Limit for the total input that all repairs parse again. */
 const REPARSED_MAX = { bytes: 4 * 2 ** 20, values: 250_000 }

@@ -15,8 +15,8 @@ const INT64_MIN = -(2n ** 63n)
 const UINT64_MAX = 2n ** 64n - 1n
 
 /**
- * Resolves an unquoted scalar as Docker does, with the words of YAML 1.2 and the numbers of Go: 0440 and 0o440 are
- * octal, 1_000 is a thousand; yes, no, on and off are strings.
+ * Resolves an unquoted scalar as Docker does, with the booleans and nulls of YAML 1.2 and the number syntax of Go: 0440
+ * and 0o440 are octal, 1_000 is a thousand; yes, no, on and off are strings.
  */
 export function plainScalar(source: string): Scalar {
   const word = WORDS.get(source)
@@ -48,7 +48,9 @@ function wholeNumber(text: string): bigint | undefined {
   return sign === '-' ? -magnitude : magnitude
 }
 
-/** A date with or without time. It keeps its text, because Docker prints it in Go's format. */
+/**
+ * Parses a date with or without a time. Returns both its source text and its text in Go's format, which Docker prints.
+ */
 function dateOf(source: string): Scalar | undefined {
   const day = DAY.exec(source)?.groups
   const rest = REST.map(pattern => pattern.exec(day?.['rest'] ?? '?')).find(match => match !== null)

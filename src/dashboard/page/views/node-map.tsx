@@ -108,7 +108,7 @@ export function NodeMap(): VNode {
   )
 }
 
-/** All nodes in one line, for a phone's first screen. */
+/** A compact strip of all nodes, so that a phone shows them without scrolling. */
 function NodeStrip({ nodes, isStale }: { readonly nodes: readonly NodeSummary[]; readonly isStale: boolean }): VNode {
   return (
     <div class="chips node-strip">

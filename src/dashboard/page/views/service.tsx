@@ -258,7 +258,10 @@ function ServiceLoad({ summary: { service, slots, running } }: { readonly summar
   )
 }
 
-/** Only administrators get whole specs, since variables may hold secrets. */
+/**
+ * The diff between the service's previous and current spec. Only administrators get full specs, since environment
+ * variables may hold secrets.
+ */
 function Changes({ whole }: { readonly whole: Service | undefined }): VNode | null {
   if (!useHasRole('admin') || !whole?.PreviousSpec) return null
   return (

@@ -33,7 +33,10 @@ export function StackFileView({ name }: { readonly name: string }): VNode {
   )
 }
 
-/** A stack's file: edit it, see the plan, deploy exactly that plan. @param stack empty: a new one */
+/**
+ * The editor of a stack's file. It shows the plan for review, and then deploys exactly that plan.
+ * @param stack the stack's name; empty for a new stack
+ */
 function StackEditor({ stack }: { readonly stack: string }): VNode {
   const { session, showDialog, showNotice } = useDashboard()
   const deployedFile = useGet(stack === '' ? undefined : stackPath(stack, 'file'))

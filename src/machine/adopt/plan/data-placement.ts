@@ -26,7 +26,7 @@ export function stickyNodeOf(service: PlannedService, all: readonly PlannedServi
   return service.nodes !== undefined && isPlain && areAllSticky ? node : undefined
 }
 
-/** The constraints that the service gets in Shoal. */
+/** The extra placement constraints that keep the service with its data in Shoal. None if sticky volumes do that. */
 export function pinsInShoal(
   service: PlannedService,
   all: readonly PlannedService[],

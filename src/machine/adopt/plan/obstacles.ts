@@ -50,7 +50,10 @@ function* unsupported({ spec, ports, nodes = [], replicas, isUpdating }: Planned
   }
 }
 
-/** Engine labels and generic resources come from each daemon's own configuration. */
+/**
+ * Reports the engine labels and generic resources that the service needs and Shoal's nodes lack. They come from each
+ * daemon's own configuration.
+ */
 function* missingOnNodes({ spec }: PlannedService, { docker, shoal }: Survey): Iterable<string> {
   const remedy = "which Shoal's nodes lack: copy it from dockerd's daemon.json to /etc/shoal/daemon.json on each"
   for (const constraint of constraintsOf(spec)) {

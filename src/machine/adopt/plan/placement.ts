@@ -16,7 +16,10 @@ export function runningTasks(tasks: readonly Task[], serviceId: string | undefin
   )
 }
 
-/** Whether a service has run to its end, and its restart policy does not start it again: a seed or a migration. */
+/**
+ * Whether all tasks of a service have ended and its restart policy starts no new one, as with a one-shot database
+ * migration.
+ */
 export function hasEnded({ ID, Spec }: Service, tasks: readonly Task[]): boolean {
   const condition = Spec?.TaskTemplate?.RestartPolicy?.Condition ?? 'any'
   const states = tasks
@@ -27,13 +30,16 @@ export function hasEnded({ ID, Spec }: Service, tasks: readonly Task[]): boolean
   return isFinal && states.every(state => ENDED.includes(state))
 }
 
-/** Jobs, and global services that have ended: they cannot be created in Shoal without running again. */
+/**
+ * Whether the service is left in Docker. Swarm jobs and global services that have ended are, because creating them in
+ * Shoal would run them again.
+ */
 export function staysInDocker(service: Service, tasks: readonly Task[]): boolean {
   const spec = service.Spec ?? {}
   return isJob(spec) || (Boolean(spec.Mode?.Global) && !isParked(spec) && hasEnded(service, tasks))
 }
 
-/** Host names of the nodes that run the service; without running tasks, that of the last one that had a container. */
+/** Host names of the nodes that run the service. If no task runs, the node of the newest task that had a container. */
 export function nodesOfService({ nodes, tasks }: ClusterState, serviceId: string | undefined): readonly string[] {
   const running = runningTasks(tasks, serviceId)
   const last = tasks

@@ -26,8 +26,9 @@ const DOCKER_DATA_PATH_PORT = 4789
 const POOLS = Array.from({ length: 50 }, (_, at) => `10.${200 + at}.0.0/16`)
 
 /**
- * Both clusters run at once, so each needs its own ports. Adopted networks keep their subnets, which the pool avoids.
- * @throws ShoalError `adopt-refused` for a port that Docker uses
+ * Chooses the node roles, ports and address pool of Shoal's cluster. It runs alongside the Docker swarm, so it needs
+ * other ports. Adopted networks keep their subnets, so the default pool avoids those.
+ * @throws ShoalError `adopt-refused` for a port that Docker uses, or if no pool is free
  */
 export function planCluster({ docker, hosts }: Survey, overrides: ClusterOverrides): ClusterPlan {
   const swarms = hosts.map(host => host.docker.info.Swarm ?? {})

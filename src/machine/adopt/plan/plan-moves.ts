@@ -20,7 +20,8 @@ export interface Move extends ServiceGroup {
 }
 
 /**
- * @param stacks names of stacks, or of services without one; empty: all
+ * Groups Docker's services into moves to Shoal, including moves that have already begun.
+ * @param stacks names of stacks, or of services that are in no stack; empty selects all
  * @throws ShoalError `adopt-refused` for an unknown name
  */
 export function planMoves(survey: Survey, stacks: readonly string[]): readonly Move[] {
@@ -44,7 +45,10 @@ export function planMoves(survey: Survey, stacks: readonly string[]): readonly M
     })
 }
 
-/** Adds obstacles for volumes that cannot be copied. Each move uses up space before the next. */
+/**
+ * Adds obstacles for volumes that cannot be copied. The disk space that earlier moves need counts as used for later
+ * ones.
+ */
 export function checkDisks(moves: readonly Move[], disks: ReadonlyMap<string, DiskState>): readonly Move[] {
   const used = new Map<string, number>()
   return moves.map(move => {

@@ -38,7 +38,8 @@ export function planReturn(
   for (const host of hosts) {
     if (host.shoal === undefined) obstacles.push(`Shoal does not answer on ${host.hostname}: start it`)
     const ids = [...movedServices.map(({ ID }) => ID), ...saved.map(({ id }) => id)]
-    // In the other phases the services may be removed already, while their containers still stop.
+    // Task containers count as obstacles only in the phase `adopted`. In other phases, they may belong to moved
+    // services that are already removed and still stopping.
     const isSettled = move.record?.phase === 'adopted'
     for (const container of [...(host.shoal?.containers ?? []), ...host.docker.containers]) {
       const service = container.Labels?.[SERVICE_ID_LABEL]

@@ -32,7 +32,7 @@ export interface PlannedService extends SavedService {
   readonly hasDeviceVolume: boolean
   /** Host paths that it may write to. */
   readonly paths: readonly string[]
-  /** Host names of the nodes with its data; absent if it keeps none on its nodes, or runs on all. */
+  /** Host names of the nodes with the service's data. Absent if it has no node-local data, or is a global service. */
   readonly nodes?: readonly string[]
 }
 
@@ -149,8 +149,9 @@ function isNetworkMount({ type = '' }: Readonly<Record<string, string>>): boolea
 }
 
 /**
- * Whether the service reads or shares a volume that has separate data on several nodes. A sticky volume would send all
- * its tasks to one node, so such a service keeps Docker's per-node volumes.
+ * Whether the service mounts a volume that has separate data on several nodes, either read-only or shared with another
+ * service. A sticky volume would send all its tasks to one node, so such a service keeps Docker's per-node volumes.
+ * False if it has Shoal's volume labels.
  */
 export function usesVolumePerNode(service: PlannedService, all: readonly PlannedService[]): boolean {
   if (Object.keys(service.spec.Labels ?? {}).some(label => label.startsWith(VOLUME_LABEL_PREFIX))) return false

@@ -82,7 +82,10 @@ export interface Translation {
   readonly shoalSocket: string
 }
 
-/** Replaces the ids of Docker's networks, secrets, configs and nodes by those of Shoal's with the same names. */
+/**
+ * Translates a Docker service's spec for Shoal. Network and node ids become names, and secret and config ids those of
+ * Shoal's objects with the same names. The image and mounts of Docker's socket are replaced too.
+ */
 export function forShoal(spec: ServiceSpec, { docker, shoal, image, shoalSocket }: Translation): ServiceSpec {
   const { Networks: legacyNetworks, ...rest } = spec
   const container = spec.TaskTemplate?.ContainerSpec ?? {}

@@ -25,8 +25,9 @@ interface Source {
 }
 
 /**
- * An image with a digest is pulled, because an archive does not carry the digest. Any other is copied from dockerd: it
- * may exist nowhere else, and its tag may have moved in the registry.
+ * Makes a service's image available in Shoal on the nodes that may run it. A reference with a digest is pulled if
+ * possible, because an archive does not carry the digest. Any other is copied from dockerd if one has it: it may exist
+ * nowhere else, and its tag may have moved in the registry.
  * @returns the name of the image in Shoal
  * @throws ShoalError `adopt-refused` if a service that runs in Docker would have no image
  */
@@ -57,7 +58,8 @@ export async function copyImage(
   const tag = digest === undefined ? (reference?.tag ?? 'latest') : `adopted-${digest.slice(-64, -52)}`
   const architecture = (host: AdoptHost): string | undefined =>
     nodes.find(node => hostnameOf(node) === host.hostname)?.Description?.Platform?.Architecture
-  // Copies between hosts share this machine's link, and sshd allows ten sessions on a connection.
+  // Copy between hosts one at a time: the data passes through the CLI's machine, and sshd allows ten sessions on a
+  // connection.
   const relay = new Limiter(1)
   await inParallel(targets, async target => {
     const source =
@@ -99,7 +101,10 @@ async function pull(host: AdoptHost, name: string, deps: AdoptDeps): Promise<rea
   }
 }
 
-/** Copies an image within one host if that has the docker CLI, else through this machine. Returns its id in Shoal. */
+/**
+ * Copies an image from dockerd to Shoal: locally if both are on one host that has the docker CLI, otherwise through the
+ * machine that runs this command. Returns its id in Shoal.
+ */
 async function load({ host, image }: Source, target: AdoptHost, { signal }: AdoptDeps): Promise<string> {
   const id = image.Id ?? ''
   const script = withArguments(COPY_IMAGE, id, host.sockets.docker, host.sockets.shoal)

@@ -8,10 +8,16 @@ import { waitFor } from '../requests.ts'
 
 /** Docker's VXLAN id, which it shows among the options; Shoal chooses its own. */
 const VXLAN_IDS = 'com.docker.network.driver.overlay.vxlanid_list'
-/** Label of a node in Shoal: its settings were copied, and later changes are the user's. */
+/**
+ * Label of a Shoal node whose settings have been copied, with the id of its Docker node. Later runs skip the node, so
+ * the user's changes are kept.
+ */
 const COPIED_LABEL = 'shoal.adopt.node'
 
-/** A swarm on slow hosts or links has a longer heartbeat period; without it, Shoal would mark its nodes down. */
+/**
+ * Copies Docker's heartbeat period if it is longer than Shoal's. Otherwise Shoal would mark nodes on slow hosts or
+ * links as down.
+ */
 export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> {
   const HeartbeatPeriod = (await docker.get('/swarm')).Spec?.Dispatcher?.HeartbeatPeriod ?? 0
   const { Spec, Version } = await shoal.get('/swarm')

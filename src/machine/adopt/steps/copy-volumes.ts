@@ -99,7 +99,10 @@ export async function removeShoalVolumes(hosts: readonly AdoptHost[], names: rea
   return left.flat()
 }
 
-/** A swarm deletes a task's anonymous volumes with its container, unless another container refers to them. */
+/**
+ * Preserves the tasks' anonymous volumes by mounting them in containers that are never started. Swarm deletes such
+ * volumes with the task's container, unless another container refers to them.
+ */
 export async function keepAnonymousVolumes(
   hosts: readonly AdoptHost[],
   services: readonly PlannedService[],
@@ -142,7 +145,10 @@ async function forEachCopy(
   })
 }
 
-/** Scripts delete and rename this path as root, so it must be what both engines use for local volumes. */
+/**
+ * The volume's data directory. Scripts delete and rename it as root, so any path that does not end in `/NAME/_data`, as
+ * both engines' local volumes do, is refused.
+ */
 function folderOf({ Name = '', Mountpoint = '' }: Volume): string {
   if (Mountpoint.startsWith('/') && Mountpoint.endsWith(`/${Name}/_data`)) return Mountpoint
   throw refusal(`the volume ${Name} has the unexpected folder "${Mountpoint}": move this stack by hand`)

@@ -19,7 +19,10 @@ import { findImage, offerOf } from './offer.ts'
 import { select, textAt, type XmlElement } from './xml.ts'
 
 const DEFAULTS = { region: 'us-east-1', size: 't3.small', image: 'debian-13', disk: '30', subnet: '', user: 'admin' }
-/** Without `terminated`: such instances stay listed for an hour. */
+/**
+ * Maps EC2 instance states. Only these are queried, which excludes `terminated` instances: EC2 lists those for another
+ * hour.
+ */
 const STATES: Readonly<Record<string, CloudMachine['state']>> = {
   pending: 'starting',
   running: 'running',
@@ -150,7 +153,7 @@ class Aws implements Provider {
     }
     const group = await waitFor(`the security group ${TAG}`, this.#context, find)
     const GroupId = textAt(group, 'groupId')
-    // Rules that the user has changed stay as they are.
+    // Add rules only to a group that has none, so that the user's changes are kept.
     if (select(group, 'ipPermissions/item').length > 0) return GroupId
     const IpPermissions = [
       ...PUBLIC_PORTS.map(({ protocol, ports }) => ({

@@ -5,7 +5,9 @@ import { select, textAt, type XmlElement } from './xml.ts'
 
 export interface Network {
   readonly vpcId: string
-  /** The availability zone of a subnet. In the default VPC, AWS chooses one that has the size. */
+  /**
+   * The subnet's availability zone. Absent for the default VPC, where AWS chooses a zone that offers the instance type.
+   */
   readonly zone?: string | undefined
 }
 
@@ -29,7 +31,10 @@ export async function findNetwork(ec2: Ec2Api, region: string, subnet: string): 
   throw badOption(`${region} has no ${missing}: ${remedy}`)
 }
 
-/** A subnet without a route table of its own has the main one of its VPC. Another account's tables may be hidden. */
+/**
+ * Whether the subnet has a route to the internet, in its own route table or else in its VPC's main one. Assumed true if
+ * neither is visible, since another account's tables may be hidden.
+ */
 function isPublic(subnet: XmlElement, tables: readonly XmlElement[]): boolean {
   const ofVpc = tables.filter(table => textAt(table, 'vpcId') === textAt(subnet, 'vpcId'))
   const associated = (field: string, value: string | undefined) =>

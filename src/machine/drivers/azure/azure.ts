@@ -126,7 +126,7 @@ class Azure implements Provider {
   async power({ name }: CloudMachine, action: PowerAction): Promise<void> {
     const id = this.#id('server', name)
     if (action === 'kill') await this.#arm.change('POST', `${id}/powerOff`, { query: { skipShutdown: 'true' } })
-    // A machine that is only powered off is still billed.
+    // Stop by deallocating, because a machine that is only powered off is still billed.
     await this.#arm.change('POST', `${id}/${action === 'start' ? 'start' : 'deallocate'}`)
   }
 
@@ -136,7 +136,8 @@ class Azure implements Provider {
     const interfaces = await unlessMissing(this.#arm.list(`${this.#group}/providers/${TYPES.interface}`))
     if (interfaces === undefined || interfaces.length > 0) return
     for (const kind of SHARED) await this.#deleteIfTagged(this.#id(kind, TAG))
-    // Deleting a group deletes its content, which may be the user's. Ignore what was deleted above but is still listed.
+    // Delete the resource group only if it is empty, because its content, which may be the user's, would go with it.
+    // Ignore resources that were deleted above but are still listed.
     const isGone = (resource: Resource): boolean => resource.tags?.[TAG] === name || isShared(resource)
     if ((await this.#resources()).every(isGone)) await this.#deleteIfTagged(this.#group)
   }

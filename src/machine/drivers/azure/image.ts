@@ -31,7 +31,10 @@ export function imageReferenceOf(urn: string): Record<'publisher' | 'offer' | 's
   return { publisher, offer, sku, version }
 }
 
-/** @param location the path of a region at the compute provider */
+/**
+ * Looks up an image by its URN, and checks that it is usable.
+ * @param location the region's resource path under Microsoft.Compute
+ */
 export async function readImage(arm: ResourceManager, location: string, urn: string): Promise<Image> {
   const { publisher, offer, sku, version } = imageReferenceOf(urn)
   const path = `${location}/publishers/${publisher}/artifacttypes/vmimage/offers/${offer}/skus/${sku}/versions`

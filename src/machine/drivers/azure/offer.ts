@@ -5,7 +5,10 @@ import { badOption, unknownChoice, wholeNumber } from '../driver-options.ts'
 import { readImage, type Image } from './image.ts'
 import type { ResourceManager } from './resource-manager.ts'
 
-/** Two processors each, cheapest first. Which series a subscription may use differs by its age, offer and region. */
+/**
+ * The sizes to try without `--size`: two vCPUs each, cheapest first. There are several because the series that a
+ * subscription may use depend on its age, offer type and region.
+ */
 const DEFAULT_SIZES = ['B2als_v2', 'B2ls_v2', 'D2als_v6', 'D2als_v7', 'D2as_v5', 'D2s_v5'].map(
   name => `Standard_${name}`,
 )

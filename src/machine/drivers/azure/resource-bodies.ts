@@ -3,7 +3,10 @@ import { PRIVATE_SUBNET, PUBLIC_PORTS } from '../cloud/provider.ts'
 export const USER = 'shoal'
 export const SUBNET = 'machines'
 
-/** Azure's default rules allow everything inside the virtual network, and so the cluster's ports. */
+/**
+ * A security group that opens the public ports. The cluster's ports need no rule: Azure's default rules allow all
+ * traffic inside the virtual network.
+ */
 export function securityGroup(): object {
   const securityRules = ['Tcp', 'Udp'].map((protocol, at) => ({
     name: `public-${protocol.toLowerCase()}`,

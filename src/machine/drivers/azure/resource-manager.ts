@@ -81,7 +81,7 @@ function versionOf(path: string): Record<string, string | undefined> {
 }
 
 function refusalOf({ code, message }: Refusal): Refusal {
-  // The quota of cores has the general code OperationNotAllowed.
+  // Match the message too, because an exceeded core quota has only the generic code OperationNotAllowed.
   const reason = reasonOf(`${code} ${message}`, [
     [/^(AnotherOperationInProgress|RetryableError|NicReservedForAnotherVm|ReferencedResourceNotProvisioned) /, 'busy'],
     [/^(\w*QuotaExceeded|\w+LimitReached) |^OperationNotAllowed .*quota/is, 'quota'],

@@ -31,7 +31,7 @@ const BILLED_KINDS = ['server', 'disk', 'address']
 
 export interface Cloud<Name extends string> {
   readonly name: string
-  /** An empty default stands for none. */
+  /** All options of the driver, with their defaults. An empty string means that the option has no default. */
   readonly defaults: Settings<Name>
   connect(call: CallContext<Name>): Provider
 }
@@ -54,7 +54,8 @@ export class CloudDriver<Name extends string> implements MachineDriver {
 
   async check(orders: readonly MachineOrder[], signal: AbortSignal): Promise<readonly Quote[]> {
     const quotes = new Map<MachineOrder, Quote>()
-    // A machine that exists is not ordered again, so its size may be sold out or retired.
+    // Request offers only for machines that do not exist yet: the size of an existing one may be sold out or retired by
+    // now.
     const requests = new Map<string, [MachineOrder, ...MachineOrder[]]>()
     for (const order of orders) {
       const key = JSON.stringify([checkOrder(order), order.options])
@@ -117,7 +118,8 @@ export class CloudDriver<Name extends string> implements MachineDriver {
 
   async listTagged(options: DriverOptions, signal: AbortSignal): Promise<readonly TaggedResource[]> {
     const resources = await this.#cloud.connect(this.#contextOf(options, signal)).listTagged()
-    // A shared resource outlives the machine that it was created for, and is no leftover while another uses it.
+    // Attribute shared resources to a machine that still exists, so that they do not count as leftovers once the
+    // machine that they were created for is gone.
     const remainingMachine = resources.find(({ kind }) => kind === 'server')?.machine
     return resources.map(({ kind, id, machine, isShared }) => ({
       kind,

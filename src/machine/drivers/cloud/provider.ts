@@ -7,7 +7,10 @@ import type { Architecture, DriverDeps, MachineAction, ProvidedMachine, TaggedRe
 /** The tag or label on everything that a driver creates. Its value is the machine's name. */
 export const TAG = 'shoal-machine'
 
-/** Open to everybody: SSH, the HTTP ingress, and its answers to the DNS-01 challenges of wildcard certificates. */
+/**
+ * Ports open to the internet: SSH, the HTTP ingress, and DNS, on which the ingress answers DNS-01 challenges for
+ * wildcard certificates.
+ */
 export const PUBLIC_PORTS = [
   { protocol: 'tcp', ports: '22' },
   { protocol: 'tcp', ports: '80' },
@@ -85,8 +88,8 @@ export function fingerprintOf(publicKey: string): string {
 }
 
 /**
- * An idempotency key in the form of a UUID, for one request and its retries. It includes the time, because providers
- * remember keys: a machine that was removed could not be created again.
+ * An idempotency key in the form of a UUID, for one request and its retries. It depends on the time, because providers
+ * remember keys: with a fixed one, a removed machine could not be created again.
  */
 export function requestIdOf(subject: string, clock: Clock): string {
   const hex = sha256Hex(`${subject} ${clock.nowMs()} ${clock.monotonicMs()}`)

@@ -15,7 +15,7 @@ export interface Obstacle {
   readonly room?: number
 }
 
-/** A size as one account sees it in one region, for one order. */
+/** A machine size (instance type), with its price and availability for one account, region and order. */
 export interface Size {
   readonly name: string
   readonly architecture: Architecture
@@ -64,7 +64,7 @@ export function quotaObstacle(quotas: readonly Quota[], count: number): Obstacle
 }
 
 /**
- * The first wanted size that can be ordered, as the part of an offer that all clouds share.
+ * Chooses the first wanted size that can be ordered, and returns its offer without the image.
  * @throws ShoalError `driver-option`, `provider-capacity`, `provider-quota`, each with choices that can be ordered
  */
 export async function chooseSize(catalog: Catalog, request: Request): Promise<Omit<Offer, 'image'>> {
@@ -126,7 +126,10 @@ function flagOf(flag: string, values: readonly string[]): string[] {
   return values.length === 0 ? [] : [`--${flag} ${values.slice(0, ALTERNATIVES_MAX).join(' or ')}`]
 }
 
-/** Sizes that can be ordered, the cheapest first; without prices the smallest. */
+/**
+ * The sizes to suggest: those that can be ordered, match the image, and are not deprecated, special or too small.
+ * Cheapest first, or smallest first without prices.
+ */
 function usable({ sizes, image }: Catalog): Size[] {
   return sizes
     .filter(({ obstacle, warning, isSpecial }) => obstacle === undefined && warning === undefined && isSpecial !== true)

@@ -80,7 +80,10 @@ export function list<T>(api: ProviderApi, path: string): Promise<T[]> {
   })
 }
 
-/** Responses say `quotaExceeded`, operations `QUOTA_EXCEEDED`. Rate limits have the status 403. */
+/**
+ * Classifies an error by its code, which responses spell like `quotaExceeded` and operations like `QUOTA_EXCEEDED`. The
+ * HTTP status is not enough, because rate limits have 403.
+ */
 export function refusalOf({ code, message }: Refusal): Refusal {
   const reason = reasonOf(code?.replaceAll('_', '') ?? '', [
     [/rateLimitExceeded|resourceNotReady/i, 'busy'],

@@ -147,7 +147,8 @@ class LocalDriver implements MachineDriver {
     const qemuImg = (...words: string[]) => this.#programs.run('qemu-img', words, signal)
     await mkdir(folder, { recursive: true })
     try {
-      // The user's file is copied, so that it may be moved or replaced later.
+      // The disk is an overlay on the built-in Debian image, but a full copy of a user's image, so that the user may
+      // move or replace that file.
       if (options.image === DEBIAN_IMAGE) await qemuImg('create', '-f', 'qcow2', '-F', 'raw', '-b', image, disk)
       else await qemuImg('convert', '-O', 'qcow2', image, disk)
       await qemuImg('resize', disk, `${diskGib}G`)

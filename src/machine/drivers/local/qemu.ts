@@ -73,7 +73,9 @@ export function answersSsh(address: string): Promise<boolean> {
   return exchange({ host: address, port: 22 }, '', /^SSH-/)
 }
 
-/** Whether the socket's response matches in time. */
+/**
+ * Connects, sends `request`, and returns whether the response matches `expected` before the socket closes or times out.
+ */
 function exchange(
   target: { path: string } | { host: string; port: number },
   request: string,

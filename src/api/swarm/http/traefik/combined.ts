@@ -16,9 +16,15 @@ export interface Combined {
 
 /** Maximum number of middlewares per router. More than real services use; it bounds the work for each router. */
 const COUNT_MAX = 30
-/** HAProxy tracks three counters for a request, and logins need one. */
+/**
+ * Maximum number of `ratelimit` and `inflightreq` middlewares per router. HAProxy tracks three counters for a request,
+ * and logins need one.
+ */
 const LIMITERS_MAX = 2
-/** A node of 0.1.0 applies each of these steps at most once and in this order, whatever the label says. */
+/**
+ * Nodes that run Shoal 0.1.0 apply the steps of each list at most once and in the listed order, whatever order the
+ * `middlewares` label gives.
+ */
 const LEGACY_ORDER: readonly (readonly HttpStep['kind'][])[] = [
   ['auth', 'forwardAuth', 'strip', 'add'],
   ['forwardAuth', 'requestHeaders'],

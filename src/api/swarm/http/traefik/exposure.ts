@@ -11,7 +11,8 @@ export const EXPOSED_BY_DEFAULT = 'shoal.http.exposed-by-default'
 type ClusterWithSpec = Pick<Cluster, 'spec'> | undefined
 
 /**
- * True also if the ingress is on and the label is missing. Only 0.1.0 leaves that state, and it served such routers.
+ * Whether routers without `traefik.enable` are served. If EXPOSED_BY_DEFAULT is unset, this is true while the ingress
+ * is on: only Shoal 0.1.0 leaves that state, and it served such routers.
  */
 export function isExposedByDefault(cluster: ClusterWithSpec): boolean {
   const labels = cluster?.spec?.annotations?.labels ?? {}
@@ -19,7 +20,8 @@ export function isExposedByDefault(cluster: ClusterWithSpec): boolean {
 }
 
 /**
- * Adds the label to a cluster's next spec where its absence would change what is served.
+ * Keeps the current EXPOSED_BY_DEFAULT setting across a cluster update: adds the label to the new spec if its absence
+ * would change the setting.
  * @param before undefined for a new cluster
  * @throws ShoalError `invalid-spec`
  */

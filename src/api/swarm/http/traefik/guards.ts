@@ -70,7 +70,7 @@ function readBasicAuth(options: TraefikOptions): Effect {
   const removesHeader = options.flag('removeheader')
   // Leave the error to finish(), which refuses `usersfile` by name.
   if (users === undefined && options.has('usersfile')) return { steps: [] }
-  // 0.1.0 takes a comment for a user, and needs commas between lines.
+  // Shoal 0.1.0 parses a `#` comment as a user, and needs commas between lines.
   if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user)))
     options.report.needsNewerNodes(users)
   const userHeader = options.readForNewerNodes('headerfield', label => readHeaderName(label, label.value.trim()))
@@ -110,7 +110,8 @@ function readForwardAuth(options: TraefikOptions): Effect {
     forwarded: trusts === undefined ? 'renewed' : trusts ? undefined : 'own',
     cookies: listed('addauthcookiestoresponse'),
     keepsMethod: options.readLenient('preserverequestmethod', readFlag),
-    // Not for an address that is a bare service name, since no client could follow a redirect to it.
+    // Resolve the Location header against the auth address, unless that is a bare service name, to which no client
+    // could follow a redirect.
     resolvesLocation:
       options.readLenient('preservelocationheader', readFlag) !== true && /[.:]/.test(new URL(address).hostname),
     signInUrl: options.readForNewerNodes('authsigninurl', readUrl),

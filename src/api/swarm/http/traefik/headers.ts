@@ -22,7 +22,7 @@ const PLAIN = [
   ['referrerpolicy', 'Referrer-Policy'],
 ] as const
 
-/** Options that set a header to a fixed value, and options that replace it. */
+/** Each row has a boolean option, the header and value that it sets, and the option that overrides that value. */
 const SWITCHES = [
   ['framedeny', 'X-Frame-Options', 'DENY', 'customframeoptionsvalue'],
   ['browserxssfilter', 'X-XSS-Protection', '1; mode=block', 'custombrowserxssvalue'],

@@ -11,7 +11,7 @@ import { readTraefikRouter, type RouterBinding } from './routers.ts'
 import { TraefikServices } from './services.ts'
 
 const SECTIONS = ['enable', 'http', 'tcp', 'udp', 'tls', 'docker', 'swarm']
-/** Labels of Traefik 1, which may have the name of a segment first. */
+/** Matches Traefik 1 labels, with or without a segment name: `traefik.port`, `traefik.SEGMENT.port`. */
 const VERSION_1 = /^(?:[^.]+\.)?(?:(?:frontend|backend)(?:\.|$)|(?:port|protocol|weight|domain)$)/
 
 /** Whether Traefik would have routes for the service. An invalid `traefik.enable` counts as true. */
@@ -50,7 +50,7 @@ export function readTraefikLabels(
   for (const [name, options] of config.routers) {
     for (const binding of readTraefikRouter(name, options, { services, middlewares, ordersCertificates }))
       bindings.push(binding)
-    // Two routers make one route, and each may be for both plain HTTP and HTTPS.
+    // A route has up to four bindings: two routers can merge into it, each on both plain HTTP and HTTPS.
     if (bindings.length > 4 * ROUTES_MAX)
       throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
   }
@@ -69,8 +69,8 @@ export function readTraefikLabels(
 }
 
 /**
- * Checks the labels outside `traefik.http`. Unknown ones are allowed: Traefik ignores them, and they often serve its
- * constraints.
+ * Checks the labels outside `traefik.http`. Unknown ones are allowed: Traefik ignores them, and they are often used to
+ * select services with its `constraints` option.
  */
 function checkNonHttpLabels(labels: Labels, report: LabelReport): void {
   for (const [rest, label] of labelsUnder(labels, 'traefik.')) {

@@ -34,7 +34,7 @@ export interface MiddlewareKind extends UnreadOptions {
 const NOTHING: Effect = { steps: [] }
 const STREAMED = 'not needed: bodies are passed on as they come, not stored'
 const RETRIED = 'not needed: a request whose task does not accept the connection goes to another task'
-/** Traefik retries on these errors alone. */
+/** The accepted values of `retryexpression`: empty, or one with which Traefik retries only on network errors. */
 const NETWORK_ERRORS = /^(?:IsNetworkError\(\)(?: *&& *Attempts\(\) *<=? *\d+)?)?$/
 
 /** Middlewares that are known, and their options. */
@@ -118,7 +118,10 @@ function newerKind(read: (options: TraefikOptions) => HttpStep): MiddlewareKind[
   }
 }
 
-/** An unsupported middleware that is only reported, because 0.1.0 ignored it. */
+/**
+ * Defines a middleware kind that the ingress lacks. Its labels are reported as unsupported instead of throwing, because
+ * Shoal 0.1.0 ignored them, so stored services may have them.
+ */
 function unsupportedKind(kind: string, instead: string): readonly [string, MiddlewareKind] {
   const read = (options: TraefikOptions): Effect => {
     // `autodetect=false` turns the middleware off, so it can be accepted.

@@ -81,7 +81,10 @@ export class TraefikOptions {
     return reader(label)
   }
 
-  /** Reads an option that 0.1.0 ignored: an invalid value is unsupported, and counts as absent. */
+  /**
+   * Like readForNewerNodes(), for an option that Shoal 0.1.0 ignored. An invalid value does not throw: it is reported
+   * as unsupported, and treated as absent.
+   */
   readLenient<T>(option: string, reader: (label: Label) => T): T | undefined {
     this.#lenient.add(option)
     return this.readForNewerNodes(option, label => this.report.attempt(label, reader))
@@ -116,7 +119,7 @@ export class TraefikOptions {
   }
 
   /**
-   * Deals with the options that nobody has read.
+   * Reports each option that no parser has read, as a warning or as unsupported.
    * @throws ShoalError `invalid-spec` for one that is refused or unknown
    */
   finish({ noted = {}, unsupported = {}, refused = {} }: UnreadOptions): void {

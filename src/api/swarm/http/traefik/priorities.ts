@@ -24,8 +24,9 @@ export function readPriority(options: TraefikOptions, rule: Label): Priority {
 
 /**
  * Emulates Traefik's priorities, by which a router can shadow one with a longer path. Our proxy always chooses the
- * longest path, so the shadowed router is given the other's settings.
- * @throws ShoalError `invalid-spec` when a path is protected only by the length of a rule
+ * longest path, so a router shadowed through a priority label is given the other's settings.
+ * @throws ShoalError `invalid-spec` if a shadowed router keeps its own settings, and lacks an access control of the
+ * other
  */
 export function applyPriorities(routers: readonly RouterBinding[], report: LabelReport): readonly RouterBinding[] {
   const highestFirst = routers.toSorted((a, b) => b.priority.value - a.priority.value)
@@ -60,8 +61,8 @@ function shadows(outer: RouterBinding, inner: RouterBinding): boolean {
 }
 
 /**
- * Handles a router (`inner`) that another (`outer`) shadows. Shadowing is a mistake unless a priority label asks for
- * it, and `inner` never loses its protection.
+ * Gives a shadowed router (`inner`) the settings of the one that shadows it (`outer`), if a priority label asks for
+ * that and `inner` loses no access control. Other shadowing is treated as a mistake.
  * @param keepsRoute false if `outer` only redirects to HTTPS, and no HTTPS router has the path of `inner`
  */
 function resolveShadowed(

@@ -104,7 +104,10 @@ function stepsFor(serves: RouterBinding['serves'], steps: readonly HttpStep[]): 
   return at === -1 ? [...steps, { kind: 'redirectScheme', permanent: true }] : steps.slice(0, at + 1)
 }
 
-/** Without entry points Traefik listens on all of them, and an entry point for HTTPS may bring its own TLS. */
+/**
+ * What a router serves on ports 80 and 443. In Traefik, a router that names no entry points listens on all, and an
+ * HTTPS entry point may enable TLS even if the router does not.
+ */
 function portsOf(options: TraefikOptions, redirectsToHttps: boolean): readonly RouterBinding['serves'][] {
   const label = options.label('entrypoints')
   const names = listOf(label?.value ?? '').map(entryPoint)

@@ -26,7 +26,10 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
 
 const OPERATOR = /\s*(&&|\|\||[!()])/y
 const CALL = /\s*([A-Za-z]+)\s*\(/y
-/** Backquotes as in Go. In double quotes Go reads backslashes, but no host or path has one. */
+/**
+ * A matcher's argument, in backquotes or double quotes as in Go. Backslash escapes are not handled, since no host or
+ * path has one.
+ */
 const ARGUMENT = /\s*(?:`([^`]*)`|"([^"]*)")\s*([,)])/y
 
 /**

@@ -43,7 +43,7 @@ const UNREAD: UnreadOptions = {
 /** The services in Traefik's sense: ports of the tasks. */
 export class TraefikServices {
   readonly #options: ReadonlyMap<string, TraefikOptions>
-  /** Port of the service's endpoint, if it is the only one. */
+  /** The default port: the Swarm service's target port, if it has exactly one. */
   readonly #port: number | undefined
   readonly #used = new Set<TraefikOptions>()
   constructor(options: ReadonlyMap<string, TraefikOptions>, port: number | undefined) {
@@ -52,8 +52,8 @@ export class TraefikServices {
   }
 
   /**
-   * The service that a router names, or the only one.
-   * @throws ShoalError `invalid-spec` when there is none, or several, or its port is missing
+   * The Traefik service that a router names, or else the only one. If the labels define none, the default port is used.
+   * @throws ShoalError `invalid-spec` if the service is unknown or ambiguous, or its port is missing
    */
   find(label: Label | undefined, rule: Label): TraefikService {
     const name = label === undefined ? undefined : nameWithoutProvider(label.value)
