@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { setInterval as every, setTimeout as sleep } from 'node:timers/promises'
+import { connect as connectTls } from 'node:tls'
 import { once } from 'node:events'
 import { streamOf, unaryHandler, type RpcMethod } from '../../base/rpc.ts'
 import { createTestCluster } from '../../../test/support/test-cluster.ts'
@@ -45,6 +46,22 @@ test('a server refuses a client certificate of another cluster', async () => {
   const stranger = { ...AWAY.node('w', 'worker'), rootCertsPem: HOME.root.certPem }
   await using client = new GrpcDialer({ credentials: fixedCredentials(stranger) }).dial(address)
   await assert.rejects(client.unary(WHO, '', { timeoutMs: 3_000 }), { kind: 'unavailable' })
+})
+
+test('a server that stops during a handshake does not serve that connection', async () => {
+  const { server, address } = await serve(fixedCredentials(HOME.node('m', 'manager')))
+  const socket = connect(Number(address.split(':')[1]), '127.0.0.1')
+  await once(socket, 'connect')
+  // Connections are accepted in order, so the first one is accepted once a later one has been served.
+  await using later = new GrpcDialer({ credentials: fixedCredentials(HOME.node('w', 'worker')) }).dial(address)
+  await later.unary(WHO, '')
+  await server[Symbol.asyncDispose]()
+  const secure = connectTls({ socket, rejectUnauthorized: false, ALPNProtocols: ['h2'] }).on('error', () => {})
+  const isServed = await new Promise(resolve =>
+    secure.on('data', () => resolve(true)).on('close', () => resolve(false)),
+  )
+  secure.destroy()
+  assert.equal(isServed, false)
 })
 
 test('a client refuses a server of another cluster, and a worker that poses as a manager', async () => {

@@ -195,6 +195,11 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
         socket.destroy()
         return
       }
+      // Disposal closes only established connections, so a handshake can end after it.
+      if (!server.listening) {
+        socket.destroy()
+        return
+      }
       this.#peers.add(socket)
       keepPeerCertificate(socket)
       accept(socket)
