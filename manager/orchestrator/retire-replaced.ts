@@ -1,7 +1,7 @@
 /** What happens to the old task of a slot that has a task of the new version too. */
 import { hasFailedUpdate } from '../../src/api/swarm/update-state.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { isTaskHealthy, isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
+import { isStarted, isTaskHealthy, isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import { newVersionLooksHealthy } from './fallback.ts'
 import { isLeaving } from './leave-node.ts'
@@ -35,10 +35,21 @@ export function retireReplaced(plan: ServicePlan, updateSlots: readonly UpdateSl
 function settleSuperseded(plan: ServicePlan, { dirty }: UpdateSlot): void {
   for (const task of dirty) {
     const predecessor = dirty.find(({ id }) => id === task.restart?.predecessorId)
-    if (predecessor === undefined || task.restart?.byUpdate !== true || !followsStop(task)) continue
-    if (plan.fallback.has(task) && !plan.fallback.has(predecessor)) plan.gate.stopFor(predecessor, task)
+    if (predecessor === undefined || task.restart?.byUpdate !== true) continue
+    if (!followsStop(task)) unblockPredecessor(plan, predecessor, task)
+    else if (plan.fallback.has(task) && !plan.fallback.has(predecessor)) plan.gate.stopFor(predecessor, task)
     else plan.gate.stopNow(task)
   }
+}
+
+/**
+ * A start-first task blocks a predecessor that was itself waiting for an empty slot, as after a volume move. The
+ * predecessor gets the slot, unless the task has started.
+ */
+function unblockPredecessor(plan: ServicePlan, predecessor: Task, task: Task): void {
+  if (predecessor.desiredState !== 'ready' || !followsStop(predecessor)) return
+  if (isTaskHealthy(task)) plan.gate.stopNow(predecessor)
+  else if (!isStarted(task)) plan.gate.stopNow(task)
 }
 
 /**
