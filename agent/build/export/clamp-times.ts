@@ -67,7 +67,7 @@ function clampRecords(records: Buffer, epoch: number): number | undefined {
   return size
 }
 
-interface DateDeps {
+interface ClampTimesDeps {
   readonly store: ImageStore
   readonly hold: (release: () => Promise<void>) => void
 }
@@ -80,7 +80,7 @@ interface DateDeps {
 export async function clampImageTimes(
   image: BuiltImage,
   { epoch, rewritesTimes }: { readonly epoch: number; readonly rewritesTimes: boolean },
-  deps: DateDeps,
+  deps: ClampTimesDeps,
   signal: AbortSignal,
 ): Promise<BuiltImage> {
   const { file, base } = image
@@ -101,7 +101,7 @@ export async function clampImageTimes(
 async function rewriteLayer(
   diffId: string,
   epoch: number,
-  { store, hold }: DateDeps,
+  { store, hold }: ClampTimesDeps,
   signal: AbortSignal,
 ): Promise<string> {
   await using unpacked = await store.layers.unpack(clampTimes(store.layers.tar(diffId), epoch), signal)
