@@ -69,8 +69,8 @@ export const STACKS: WorldFeature<StackObserver> = {
         },
         {
           file: 'manager/stack/apply-services.ts',
-          from: 'service), { nowMs, routes, planned }));',
-          to: 'service), { nowMs, routes, planned })) } catch { return [] }',
+          from: 'service), { nowMs, routes: routeCache, planned }));',
+          to: 'service), { nowMs, routes: routeCache, planned })) } catch { return [] }',
         },
       ],
     },
