@@ -73,6 +73,18 @@ test('a stale socket file is replaced, with the requested permissions', async ()
     assert.equal((await stat(stale)).mode & 0o777, 0o600)
   }))
 
+test('a burst of connections waits while the server is busy', async () =>
+  inFolder(async folder => {
+    const path = join(folder, 'api.sock')
+    await using server = newServer()
+    await server.listen(path)
+    const count = Math.min(600, Number(await readFile('/proc/sys/net/core/somaxconn', 'utf8')))
+    const clients = Array.from({ length: count }, () => connect(path))
+    const results = await Promise.allSettled(clients.map(client => once(client, 'connect')))
+    for (const client of clients) client.destroy()
+    assert.equal(results.filter(({ status }) => status === 'fulfilled').length, count)
+  }))
+
 test('listening on the path of a plain file fails and keeps the file', async () =>
   inFolder(async folder => {
     const path = join(folder, 'file')

@@ -124,7 +124,8 @@ export class HttpServer implements AsyncDisposable {
           }),
         ),
       )
-      server.listen(target, resolve)
+      // A Unix socket with a full backlog refuses the docker CLI at once, and Node's default is only 511.
+      server.listen(target, CONNECTIONS_MAX, resolve)
     })
     this.#servers.push(server)
     if ('path' in target) {
