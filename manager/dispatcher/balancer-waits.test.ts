@@ -96,7 +96,7 @@ test('a node that did not confirm in time delays no other task until it has caug
   sendTable(5, false)
   confirm('a', 5)
   const first = until(true)
-  await clock.advance(4_999)
+  await clock.advance(28_999)
   assert.deepEqual(first.seen, {})
   await clock.advance(1)
   await first.done
@@ -126,7 +126,7 @@ test('a wait gives nodes that confirm with heartbeats only two seconds, and ends
 })
 
 test('a task waits longer for confirmations while most nodes are slow', async () => {
-  const { clock, sendTable, confirm, until } = await setUp(['ready'], 4_000)
+  const { clock, sendTable, confirm, until } = await setUp(['unknown'], 4_000)
   confirm('a', 4)
   sendTable(5, false)
   const { seen, done } = until(true)

@@ -8,6 +8,8 @@ import { hasAddress, type SharedTable } from './build-network-table.ts'
 
 /** Longest wait for all nodes to confirm a change. It is extended while most nodes are slow (see `lagMs`). */
 const CONFIRM_LIMIT_MS = 5_000
+/** Extra time for a ready node, which is slow rather than dead, and would send clients to a task that has stopped. */
+const READY_EXTRA_MS = 24_000
 /** Longest wait for nodes of earlier versions, which confirm their tables with heartbeats only. */
 const HEARTBEAT_ONLY_LIMIT_MS = 2_000
 
@@ -64,6 +66,7 @@ export class BalancerWaits {
   /**
    * Resolves when each node on the task's networks sends clients to the task, or no longer does (`isWithdrawn`); at the
    * latest after CONFIRM_LIMIT_MS and twice the lag: once for the table to leave, once for the nodes to apply it.
+   * A node that is still ready gets READY_EXTRA_MS instead.
    * @returns ids of the nodes that did not confirm the change
    */
   async until(task: Task, isWithdrawn: boolean, signal: AbortSignal): Promise<readonly string[]> {
@@ -76,7 +79,7 @@ export class BalancerWaits {
       this.#drop(wait, id => !this.#appliedBy(id).confirmsAtOnce),
     )
     let limit = this.#clock.after(CONFIRM_LIMIT_MS, () => {
-      limit = this.#clock.after(2 * this.#lagMs(), finish)
+      limit = this.#clock.after(this.#awaitsReadyNode(wait) ? READY_EXTRA_MS : 2 * this.#lagMs(), finish)
     })
     try {
       this.#updateWait(wait)
@@ -155,6 +158,11 @@ export class BalancerWaits {
       wait.open.set(networkId, { revision, nodeIds: new Set(waitedFor) })
     }
     finishIfConfirmed(wait)
+  }
+
+  #awaitsReadyNode({ open }: Wait): boolean {
+    const nodeIds = [...open.values()].flatMap(missing => [...(missing?.nodeIds ?? [])])
+    return nodeIds.some(id => this.#view().get('node', id)?.status?.state === 'ready')
   }
 
   /** Stops waiting for these nodes, and ends the wait when none is left. */
