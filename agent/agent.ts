@@ -1,5 +1,5 @@
 import { DISPATCHER_RPC } from '../src/api/generated/methods.ts'
-import type { SessionMessage, WeightedPeer } from '../src/api/generated/dispatcher.ts'
+import type { HeartbeatRequest, SessionMessage, WeightedPeer } from '../src/api/generated/dispatcher.ts'
 import type { SubscribeLogsRequest } from '../src/api/generated/logs.ts'
 import type { Node, Task, TlsInfo } from '../src/api/generated/objects.ts'
 import { originOf } from '../src/api/swarm/one-off.ts'
@@ -34,10 +34,10 @@ const CALL_RETRY_MS = 100
 const CALL_TIMEOUT_MS = 10_000
 /** Time for finding a leader that confirms a change of the load balancers. */
 const SETTLE_SEARCH_MS = 8_000
-/** The leader answers within five seconds, or within thirty while most nodes are slow. */
+/** The leader answers within thirty seconds, however slow other nodes are. */
 const SETTLE_TIMEOUT_MS = 35_000
-/** Time for a manager to answer when the machine shuts down. */
-const GOODBYE_MS = 2_000
+/** Time for a manager to answer when the daemon stops. */
+const GOODBYE_MS = 4_000
 
 export interface AgentOptions {
   readonly clock: Clock
@@ -228,16 +228,25 @@ export class Agent implements AsyncDisposable {
    */
   async goDown(): Promise<void> {
     this.#isGoingDown = true
+    await this.#sayGoodbye({ goingDown: true })
+    await this.#worker.endTasks()
+  }
+
+  /** Asks the leader to wait for this node's next daemon instead of replacing its tasks, which keep running. */
+  async announceRestart(): Promise<void> {
+    await this.#sayGoodbye({ restarting: true })
+  }
+
+  async #sayGoodbye(reason: Pick<HeartbeatRequest, 'goingDown' | 'restarting'>): Promise<void> {
     try {
       await this.#client?.unary(
         DISPATCHER_RPC.heartbeat,
-        { sessionId: this.#sessionId, appliedNetworks: [], goingDown: true },
+        { sessionId: this.#sessionId, appliedNetworks: [], ...reason },
         { timeoutMs: GOODBYE_MS },
       )
     } catch (err) {
       this.#options.logger.warn('could not report the shutdown to a manager: missing heartbeats will show it', { err })
     }
-    await this.#worker.endTasks()
   }
 
   /** The tasks of services on this node, with their present status. */

@@ -154,6 +154,59 @@ test('a node whose machine shuts down is down at once, until it registers again'
   assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'ready')
 })
 
+for (const hasNewLeader of [false, true])
+  test(`a daemon that announced its restart has 90 s, ${hasNewLeader ? 'with' : 'without'} a new leader`, async () => {
+    await using world = await setUp([{ node: { id: 'n1' } }])
+    const { sessionId } = (await world.register('n1')).message
+    await world.dispatcher.heartbeat({ sessionId, appliedNetworks: [], restarting: true }, world.context('n1'))
+    await world.dispatcher.heartbeat({ sessionId, appliedNetworks: [] }, world.context('n1'))
+    await using next = createDispatcher(world)
+    if (hasNewLeader) {
+      await world.dispatcher.markDisconnected()
+      await world.dispatcher[Symbol.asyncDispose]()
+      await next.start()
+    }
+    await world.clock.advance(89_000)
+    assert.equal(world.store.view().get('node', 'n1')?.status?.message, 'the daemon is restarting')
+    await world.clock.advance(1_001)
+    assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'down')
+  })
+
+test('a shutdown needs the session id, except after an announced restart', async () => {
+  await using world = await setUp([{ node: { id: 'n1' } }])
+  const { sessionId } = (await world.register('n1')).message
+  const goDown = () =>
+    world.dispatcher.heartbeat({ sessionId: '', appliedNetworks: [], goingDown: true }, world.context('n1'))
+  await rejectsWith(goDown(), 'invalid-argument', 'session-invalid')
+  await world.dispatcher.heartbeat({ sessionId, appliedNetworks: [], restarting: true }, world.context('n1'))
+  await world.clock.advance(1)
+  await goDown()
+  assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'down')
+})
+
+test('a restarted daemon has the usual deadline again', async () => {
+  await using world = await setUp([{ node: { id: 'n1' } }])
+  const { sessionId } = (await world.register('n1')).message
+  await world.dispatcher.heartbeat({ sessionId, appliedNetworks: [], restarting: true }, world.context('n1'))
+  await world.register('n1')
+  assert.equal(world.store.view().get('node', 'n1')?.status?.message, '')
+  await world.clock.advance(15_001)
+  assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'down')
+})
+
+test('a shorter heartbeat period does not bring down a node that has yet to learn of it', async () => {
+  const spec = { annotations: { name: 'default' }, heartbeatPeriodNs: 60e9 }
+  await using world = await setUp([{ node: { id: 'n1' } }, { cluster: { id: 'c', spec } }])
+  const { sessionId } = (await world.register('n1')).message
+  await world.dispatcher.heartbeat({ sessionId, appliedNetworks: [] }, world.context('n1'))
+  await world.store.update(tx =>
+    tx.update('cluster', make('Cluster', { ...tx.get('cluster', 'c'), spec: { ...spec, heartbeatPeriodNs: 5e9 } })),
+  )
+  await world.dispatcher.updateTaskStatus({ sessionId, updates: [] }, world.context('n1'))
+  await world.clock.advance(60_000)
+  assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'ready')
+})
+
 test('a registration that waits for a quorum past the grace period does not bring the node down', async () => {
   await using world = await setUp([{ node: { id: 'n1' } }])
   await world.register('n1')

@@ -17,7 +17,7 @@ import type {
 } from '../../src/api/generated/dispatcher.ts'
 import type { NodeLoad } from '../../src/api/generated/load.ts'
 import type { Node, TlsInfo } from '../../src/api/generated/objects.ts'
-import { GOING_DOWN } from '../../src/api/swarm/status-messages.ts'
+import { GOING_DOWN, RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
@@ -38,12 +38,12 @@ import { BalancerWaits } from './balancer-waits.ts'
 import { concernsNode, shareTask } from './changed-tasks.ts'
 import { CloneGuard } from './clone-guard.ts'
 import { IncrementalTables } from './incremental-tables.ts'
-import { markDisconnected, markDown, markReconnected } from './mark-node-state.ts'
+import { markDisconnected, markDown, markReconnected, markRestarting } from './mark-node-state.ts'
 import { NetworkTableCache } from './network-table-cache.ts'
 import { NetworkTablePacer } from './network-table-pacer.ts'
 import { tasksWithOtherImages } from './next-images.ts'
 import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-registration.ts'
-import { NodeSession } from './node-session.ts'
+import { NodeSession, RESTART_GRACE_MS } from './node-session.ts'
 import { Overload } from './overload.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
 import { RegistrationPacer } from './registration-pacer.ts'
@@ -196,13 +196,19 @@ export class Dispatcher implements AsyncDisposable {
   }
 
   async heartbeat(request: HeartbeatRequest, context: RpcContext): Promise<HeartbeatResponse> {
-    const session = this.#sessionOf(request.sessionId, context)
     const periodMs = heartbeatPeriodMsOf(this.#deps.store.view().cluster())
     if (request.goingDown === true) {
-      this.#endSession(session)
-      await this.#markDown(session.nodeId, GOING_DOWN, context.signal)
+      await this.#goDown(request.sessionId, context)
       return { periodMs }
     }
+    const session = this.#sessionOf(request.sessionId, context)
+    if (request.restarting === true) {
+      session.isRestarting = true
+      this.#expectBeat(session, periodMs)
+      this.#group.run('store a restart', signal => markRestarting(this.#deps.store, session.nodeId, signal))
+      return { periodMs }
+    }
+    session.periodMs = periodMs
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - (session.beatAtMs ?? nowMs) >= LATE_PERIODS * periodMs) this.#overload.noteDelayed(session.nodeId)
     session.beatAtMs = nowMs
@@ -302,7 +308,7 @@ export class Dispatcher implements AsyncDisposable {
     if (!isResumed) known?.end(new ShoalError('cancelled', 'stream-superseded', 'the node registered again'))
     session.beatAtMs = undefined
     this.#sessions.set(nodeId, session)
-    this.#unknownNodes.registered(nodeId)
+    this.#unknownNodes.forget(nodeId)
     this.#expectBeat(session, periodMs)
     await store.update(tx => {
       const node = tx.get('node', nodeId)
@@ -325,6 +331,16 @@ export class Dispatcher implements AsyncDisposable {
     const late = clock.after(LATE_REGISTRATION_MS, () => this.#overload.noteDelayed(nodeId))
     await this.#registrations.wait(signal).finally(() => late.cancel())
     this.#checkLeads()
+  }
+
+  /** After an announced restart, the call comes from a process that has no session. */
+  async #goDown(sessionId: string, context: RpcContext): Promise<void> {
+    const nodeId = callerOf(context)
+    const isRestarting = this.#deps.store.view().get('node', nodeId)?.status?.message === RESTARTING
+    const session = isRestarting ? this.#sessions.get(nodeId) : this.#sessionOf(sessionId, context)
+    if (session !== undefined) this.#endSession(session)
+    this.#unknownNodes.forget(nodeId)
+    await this.#markDown(nodeId, GOING_DOWN, context.signal)
   }
 
   #checkLeads(): void {
@@ -351,9 +367,12 @@ export class Dispatcher implements AsyncDisposable {
       this.#endSession(session)
       this.#declareDown(session.nodeId, 'heartbeat failure')
     }
+    const graceMs = Math.max(
+      GRACE_PERIODS * Math.max(periodMs, session.periodMs),
+      session.isRestarting ? RESTART_GRACE_MS : 0,
+    )
     // Nodes are not to blame for the time in which this process stood still.
-    const start = (onEnd: () => void): Timer =>
-      afterRunning(this.#deps.clock, GRACE_PERIODS * periodMs, onEnd, USUAL_PERIODS * periodMs)
+    const start = (onEnd: () => void): Timer => afterRunning(this.#deps.clock, graceMs, onEnd, USUAL_PERIODS * periodMs)
     session.expectBy(this.#overload.deadline(start, expire))
   }
 

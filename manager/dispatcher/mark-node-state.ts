@@ -1,3 +1,4 @@
+import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { ObjectStore } from '../store/object-store.ts'
@@ -39,7 +40,7 @@ async function changeState(
     await store.update(tx => {
       for (const id of nodeIds) {
         const node = tx.get('node', id)
-        if (node?.status?.state === from)
+        if (node?.status?.state === from && node.status.message !== RESTARTING)
           tx.update('node', withState(node, { ...node.status, state: to, message }, nowMs))
       }
     }, timeout.signal)
@@ -49,6 +50,15 @@ async function changeState(
   } finally {
     timer.cancel()
   }
+}
+
+/** Stores that a node's daemon restarts, so that the next leader waits for it too. */
+export async function markRestarting(store: ObjectStore, nodeId: string, signal: AbortSignal): Promise<void> {
+  await store.update(tx => {
+    const node = tx.get('node', nodeId)
+    if (node?.status !== undefined && node.status.state !== 'down')
+      tx.update('node', { ...node, status: { ...node.status, message: RESTARTING } })
+  }, signal)
 }
 
 export interface MarkDownDeps {

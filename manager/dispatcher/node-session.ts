@@ -6,6 +6,9 @@ import { WorkQueue } from '../../src/base/async/work-queue.ts'
 /** A session's streams: `session` has the node object and the managers, `assignments` its tasks and what they need. */
 export type SessionStream = 'session' | 'assignments'
 
+/** Time for a restarting daemon to register again: its start takes seconds of CPU time, shared with busy tasks. */
+export const RESTART_GRACE_MS = 90_000
+
 /** Passed instead of a task id when anything may have changed. */
 export const EVERYTHING = ''
 
@@ -31,6 +34,10 @@ export class NodeSession {
   takesNetworkChanges = false
   /** Time of the last heartbeat since the agent registered. */
   beatAtMs: number | undefined
+  /** The heartbeat period that the agent was last told. It learns of a shorter one only with its next heartbeat. */
+  periodMs = 0
+  /** The daemon has announced its restart. */
+  isRestarting = false
   /** Time of the agent's last call of any kind. */
   heardAtMs = 0
   /** The leadership has ended: the session stream sends `disconnect` and closes. */

@@ -1,8 +1,10 @@
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
+import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
 import { afterRunning } from '../../src/base/async/patient-timer.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
+import { RESTART_GRACE_MS } from './node-session.ts'
 import type { Overload } from './overload.ts'
 
 /** Heartbeat periods until an unknown node is down: agents have to find the new leader first. */
@@ -35,12 +37,11 @@ export class UnknownNodes implements Disposable {
     const nowMs = clock.nowMs()
     const nodeIds = await store.update(tx => {
       const nodes = tx.list('node').filter(node => node.status?.state !== 'down')
-      for (const node of nodes)
+      for (const node of nodes) {
+        const message = node.status?.message === RESTARTING ? RESTARTING : UNKNOWN_MESSAGE
         if (node.status?.state !== 'disconnected')
-          tx.update(
-            'node',
-            withState(node, { addr: '', ...node.status, state: 'unknown', message: UNKNOWN_MESSAGE }, nowMs),
-          )
+          tx.update('node', withState(node, { addr: '', ...node.status, state: 'unknown', message }, nowMs))
+      }
       return nodes.map(node => node.id)
     })
     for (const nodeId of nodeIds) if (!hasSession(nodeId)) this.#startTimer(nodeId)
@@ -54,8 +55,8 @@ export class UnknownNodes implements Disposable {
     this.#startTimer(nodeId)
   }
 
-  /** Cancels the deadline of a node that registers. */
-  registered(nodeId: string): void {
+  /** Cancels the deadline of a node that registers or shuts down. */
+  forget(nodeId: string): void {
     this.#timers.get(nodeId)?.cancel()
     this.#timers.delete(nodeId)
   }
@@ -67,10 +68,12 @@ export class UnknownNodes implements Disposable {
   #startTimer(nodeId: string): void {
     const { store, clock, overload, declareDown } = this.#deps
     const view = store.view()
+    const node = view.get('node', nodeId)
     // After a restore from a backup, a node has until `expectedUntilMs` to connect.
     const delayMs = Math.max(
       GRACE_PERIODS_UNKNOWN * heartbeatPeriodMsOf(view.cluster()),
-      (view.get('node', nodeId)?.expectedUntilMs ?? 0) - clock.nowMs(),
+      (node?.expectedUntilMs ?? 0) - clock.nowMs(),
+      node?.status?.message === RESTARTING ? RESTART_GRACE_MS : 0,
     )
     const expire = (): void => {
       this.#timers.delete(nodeId)

@@ -21,6 +21,7 @@ const REPAIR_EVERY_MS = 10_000
 export class Daemon implements AsyncDisposable {
   readonly #owned: AsyncDisposable[] = []
   #goDown: (shutdownTimeoutSeconds: number) => Promise<void> = async () => undefined
+  #member: Member | undefined
 
   /** @throws ShoalError when something it needs is missing or in use */
   static async start(live: LiveConfig, logger: Logger): Promise<Daemon> {
@@ -43,6 +44,11 @@ export class Daemon implements AsyncDisposable {
     await this.#goDown(shutdownTimeoutSeconds)
   }
 
+  /** Tells the leader that this daemon will be back, and that its tasks keep running. */
+  async announceRestart(): Promise<void> {
+    await this.#member?.agent()?.announceRestart()
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (let part = this.#owned.pop(); part !== undefined; part = this.#owned.pop()) await part[Symbol.asyncDispose]()
   }
@@ -58,6 +64,7 @@ export class Daemon implements AsyncDisposable {
     const host = await openHost({ live, logger, own: part => this.#own(part) }, () => listening.socket)
     const { engine, work, clock } = host
     const member = createMember(host, () => work.run('warm up', async signal => warmUp(system, clock, signal)))
+    this.#member = member
     const { swarm } = member
     const system = createSystem(host, member)
     this.#goDown = shutdownTimeoutSeconds => goDown(host, member, shutdownTimeoutSeconds)

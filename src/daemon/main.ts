@@ -69,7 +69,10 @@ async function main(): Promise<void> {
     if (await isFullShutdown(live.current, logger)) {
       supervisor.endingContainers()
       await daemon.goDown(live.current.shutdownTimeoutSeconds)
-    } else logger.info('stopping; containers go on running', { signal })
+    } else {
+      logger.info('stopping; containers go on running', { signal })
+      await daemon.announceRestart()
+    }
     const { shutdownTimeoutSeconds } = live.current
     if (shutdownTimeoutSeconds >= 0) new SystemClock().after(shutdownTimeoutSeconds * 1000, () => process.exit(1))
     await daemon[Symbol.asyncDispose]()

@@ -5,7 +5,6 @@ import { NODE_HOOKS } from '../features/node.ts'
 import { AddressWatcher } from '../node/address-watcher.ts'
 import { SwarmNode } from '../node/swarm-node.ts'
 import { writeProxies } from './config/proxy-file.ts'
-import type { OwnAgent } from './api/live-backend.ts'
 import { proxiesOf } from './config/proxies.ts'
 import { MONITOR_PATH } from './create-engine.ts'
 import type { Host } from './host.ts'
@@ -16,7 +15,7 @@ import { ScheduledBackups } from './recovery/scheduled-backups.ts'
 export interface Member {
   readonly swarm: SwarmNode
   /** Undefined outside a cluster. */
-  readonly agent: () => OwnAgent | undefined
+  readonly agent: () => Agent | undefined
   readonly backups: ScheduledBackups
   /** Follows changes of this host's address, and looks for managers while the host is cut off. */
   readonly moves: AddressWatcher

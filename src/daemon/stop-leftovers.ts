@@ -10,6 +10,7 @@ import { claimDataRoot } from './host.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { NODE_HOOKS } from '../features/node.ts'
 import { endManager } from '../node/manager-process.ts'
+import { reportShutdown } from '../node/report-shutdown.ts'
 
 /**
  * Stops what a dead daemon left running: containers, the manager, networks.
@@ -18,6 +19,9 @@ import { endManager } from '../node/manager-process.ts'
 export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<void> {
   const [clock, random, kernel] = [new SystemClock(), new CryptoRandom(), createLinuxKernel()]
   await using _claim = await claimDataRoot(live.current.dataRoot, live.current.execRoot)
+  await reportShutdown(live.current.dataRoot).catch((err: unknown) =>
+    logger.debug('no manager was told of the shutdown', { err }),
+  )
   const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
   await using engine = await createEngine(live, logger, {
     kernel,

@@ -10,6 +10,10 @@ import { readFacts, type HostFacts } from './steps/host-facts.ts'
 import { installPackage, startDaemon } from './steps/install.ts'
 import { settledMembership } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
+import { lengthenHeartbeat, restoreHeartbeat } from './upgrade-heartbeat.ts'
+
+/** The first version whose daemons announce their restart, and whose leader then waits for them. */
+const ANNOUNCES_RESTARTS = '0.4.0'
 
 /** Workers first and the leader last, so that leadership changes once. */
 export function upgradeOrder(machines: readonly KnownMachine[], nodes: readonly Node[]): readonly KnownMachine[] {
@@ -49,12 +53,21 @@ export async function upgradeMachines(
     )
     const order = upgradeOrder(members, nodes)
     await preparePackages(order, packages, deps)
+    if (manager !== undefined && nodes.some(node => isNodeReady(node) && !announcesRestarts(node))) {
+      deps.report(cluster ?? '', 'upgrade', 'a longer heartbeat period applies until the upgrade has finished')
+      await lengthenHeartbeat(manager.api(), deps)
+    }
     for (const [at, machine] of order.entries())
       await withUnfinishedNote(
         () => describeProgress(order, at),
         async () => upgradeOne(machine, manager, packages, deps),
       )
+    if (manager !== undefined) await restoreHeartbeat(manager.api(), deps)
   }
+}
+
+function announcesRestarts({ Description }: Node): boolean {
+  return !isNewer(ANNOUNCES_RESTARTS, Description?.Engine?.EngineVersion ?? '')
 }
 
 /**

@@ -48,6 +48,8 @@ export interface HeartbeatRequest {
   readonly usages?: TaskUsages
   /** if the last response wanted it, and it has not been sent yet */
   readonly load?: NodeLoad
+  /** the daemon stops, but its tasks keep running */
+  readonly restarting?: boolean
   /** absent: nothing to report */
   readonly report?: NodeReport
 }

@@ -4782,6 +4782,11 @@ export const SCHEMA = {
          "oneof": [
           "goingDown"
          ]
+        },
+        "_restarting": {
+         "oneof": [
+          "restarting"
+         ]
         }
        },
        "fields": {
@@ -4812,6 +4817,13 @@ export const SCHEMA = {
         "load": {
          "type": "NodeLoad",
          "id": 6
+        },
+        "restarting": {
+         "type": "bool",
+         "id": 7,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "report": {
          "type": "NodeReport",

@@ -14,6 +14,9 @@ export function isGoingDown(message: string): boolean {
   return message.includes('going down')
 }
 
+/** The status message of a node whose daemon announced its restart. */
+export const RESTARTING = 'the daemon is restarting'
+
 /** The cause in the error of a task that was stopped because it failed its health check. */
 export const UNHEALTHY = 'dockerexec: unhealthy container'
 

@@ -6,6 +6,9 @@ import { eventually } from '../../support/until.ts'
 import { releasedBuild, RELEASES, startBuild } from './released-build.ts'
 import { SteadyWriter } from './steady-writer.ts'
 
+// As packages ship it: without bundles, a daemon's start takes four times the processor time.
+process.env['SHOAL_BUNDLES'] = '1'
+
 const HOSTS = [1, 2, 3]
 const WRITES_PER_SECOND = 20
 const READY_MS = 60_000

@@ -184,7 +184,7 @@ test('tasks keep running on a node that was declared down and came back', { skip
   const running = async (): Promise<readonly string[]> => (await lab.ok(1, 'ps', '-q')).split('\n').sort()
   const before = await running()
   assert.equal(before.length, 3)
-  await lab.lab('stop', '1')
+  process.kill(lab.pid(1, 'daemon'), 'SIGKILL')
   await eventually('the node is given up', SOON_MS, async () =>
     lab.log(1).includes('node is down') ? true : undefined,
   )
