@@ -1,4 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
+import { askHidden } from '../../ask.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
@@ -14,8 +15,8 @@ export const SWARM_UNLOCK = command({
   words: [0, 0],
   flags: {},
   run: async context => {
-    if (context.stdin.isTTY === true) context.stderr.write('Enter unlock key: ')
-    await context.api().post('/swarm/unlock', { UnlockKey: await readLine(context) })
+    const key = await (context.stdin.isTTY === true ? askHidden(context, 'Enter unlock key: ') : readLine(context))
+    await context.api().post('/swarm/unlock', { UnlockKey: key })
   },
 })
 
