@@ -19,7 +19,7 @@ import { reportShutdown } from '../node/report-shutdown.ts'
 export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<void> {
   const [clock, random, kernel] = [new SystemClock(), new CryptoRandom(), createLinuxKernel()]
   await using _claim = await claimDataRoot(live.current.dataRoot, live.current.execRoot)
-  await reportShutdown(live.current.dataRoot).catch((err: unknown) =>
+  const reported = reportShutdown(live.current.dataRoot).catch((err: unknown) =>
     logger.debug('no manager was told of the shutdown', { err }),
   )
   const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
@@ -42,6 +42,7 @@ export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<v
   })
   await engine.endContainers({ shutdownTimeoutSeconds: live.current.shutdownTimeoutSeconds })
   await ingress.end()
+  await reported
   if (!(await endManager(live.current.execRoot, clock)))
     throw new ShoalError(
       'unavailable',

@@ -7,7 +7,8 @@ import { completeCredentials, tlsCredentials } from './node-certificates.ts'
 import { StateFile } from './state-file.ts'
 import type { SwarmState } from './swarm-state.ts'
 
-const TIMEOUT_MS = 2_000
+/** Includes the TLS handshakes, which take seconds on a busy host. */
+const TIMEOUT_MS = 15_000
 
 /**
  * Tells the leader that this node's tasks stop although its daemon announced a restart, so that they are replaced at
