@@ -1,4 +1,4 @@
-import http from 'node:http'
+import type http from 'node:http'
 import net from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import { TUNNELLED_H2C } from '../api/engine/access-json.ts'
@@ -84,13 +84,26 @@ export class ApiClient {
     path: Path<M, P>,
     request: ApiRequest = {},
   ): Promise<Answer<M, P>> {
-    const text = await readAll(await this.stream(method, path, request))
+    const transport = await this.#transport()
+    // A request that may be aborted needs its own connection, since closing that is the only way to abort it.
+    const read = method === 'GET' && request.signal === undefined ? transport.read : undefined
+    const text = await readAll(
+      await this.#respond({ ...transport, request: read ?? transport.request }, method, path, request),
+    )
     return (text === '' ? undefined : JSON.parse(text)) as Answer<M, P>
   }
 
   /** The response's body as a stream. */
   async stream(method: string, path: string, request: ApiRequest = {}): Promise<http.IncomingMessage> {
-    const transport = await this.#transport()
+    return this.#respond(await this.#transport(), method, path, request)
+  }
+
+  async #respond(
+    transport: Transport,
+    method: string,
+    path: string,
+    request: ApiRequest,
+  ): Promise<http.IncomingMessage> {
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       const outgoing = openRequest(transport, method, path, request, {})
       outgoing.once('response', resolve)
@@ -187,7 +200,9 @@ export class ApiClient {
  */
 interface Transport {
   readonly endpoint: Endpoint
-  readonly request: typeof http.request
+  readonly request: (options: http.RequestOptions) => http.ClientRequest
+  /** Like `request`, for a GET that may share its connection with others. */
+  readonly read?: Transport['request']
   readonly agent?: http.Agent
   /** The version in paths, if it is not API_VERSION. */
   readonly prefix?: string
@@ -242,12 +257,13 @@ async function transportTo(endpoint: Endpoint): Promise<Transport> {
       }),
     }
   }
-  if (endpoint.kind !== 'ssh') return { endpoint, request: http.request }
-  const { SshConnection } = await import('./ssh-connection.ts')
-  // Keep-alive: consecutive requests share one ssh login.
-  const agent = new http.Agent({ keepAlive: true })
-  agent.createConnection = () => new SshConnection(endpoint)
-  return { endpoint, request: http.request, agent }
+  if (endpoint.kind !== 'ssh') return { endpoint, request: (await import('node:http')).request }
+  const [{ SshConnection }, { ConnectionPool }] = await Promise.all([
+    import('./ssh-connection.ts'),
+    import('./connection-pool.ts'),
+  ])
+  const pool = new ConnectionPool(() => new SshConnection(endpoint))
+  return { endpoint, request: options => pool.request(options), read: options => pool.read(options) }
 }
 
 async function connectBySsh(endpoint: Extract<Endpoint, { readonly kind: 'ssh' }>): Promise<Duplex> {
