@@ -1,5 +1,5 @@
 import type { Answer, Path } from '../../api/engine/answers.ts'
-import type { Service } from '../../api/engine/swarm-json.ts'
+import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { momentQuery } from '../command/moment.ts'
@@ -30,7 +30,18 @@ export interface Logged {
 }
 
 /** Prints Docker's log stream of a service or task, each line after "service.slot.task@node    | ". */
-export async function copyLogs(context: CliContext, { kind, ref }: Logged, options: ServiceLogOptions): Promise<void> {
+export async function copyLogs(context: CliContext, logged: Logged, options: ServiceLogOptions): Promise<void> {
+  // The stream waits for the lists, so that it can reuse their connection.
+  const sources = await listSources(context, logged.kind === 'service' ? [logged.ref] : [], options)
+  return copyStream(context, logged, new LogPrefix(context, options, sources), options)
+}
+
+async function copyStream(
+  context: CliContext,
+  { kind, ref }: Logged,
+  prefix: LogPrefix,
+  options: ServiceLogOptions,
+): Promise<void> {
   const path = `/${kind}s/${encodeURIComponent(ref)}/logs`
   const stream = await context.api().stream('GET', path, {
     query: {
@@ -44,7 +55,6 @@ export async function copyLogs(context: CliContext, { kind, ref }: Logged, optio
     },
     signal: context.signal,
   })
-  const prefix = new LogPrefix(context, options)
   for await (const frame of readLogFrames(stream)) {
     const line = frame.data.toString('utf8')
     const text = options.raw === true ? line : await prefix.addTo(line)
@@ -58,8 +68,10 @@ export async function copyLogsOfAll(
   services: readonly Service[],
   options: ServiceLogOptions,
 ): Promise<void> {
+  const ids = services.map(({ ID = '' }) => ID)
+  const prefix = new LogPrefix(context, options, listSources(context, ids, options, services))
   const copy = async ({ ID = '', Spec }: Service): Promise<void> =>
-    copyLogs(context, { kind: 'service', ref: ID }, options).catch((error: unknown) => {
+    copyStream(context, { kind: 'service', ref: ID }, prefix, options).catch((error: unknown) => {
       if (context.signal.aborted || !(error instanceof ShoalError) || error.kind === 'invalid-argument') throw error
       printError(
         context,
@@ -83,15 +95,36 @@ export async function findLogged(context: CliContext, ref: string): Promise<Logg
   return undefined
 }
 
+/** The objects that the prefixes of lines name. */
+type Sources = readonly [tasks?: readonly Task[], nodes?: readonly Node[], services?: readonly Service[]]
+
+/** Lists the sources at once, which saves a round trip for each task. What is missing is looked up when needed. */
+async function listSources(
+  context: CliContext,
+  refs: readonly string[],
+  { raw }: ServiceLogOptions,
+  services?: readonly Service[],
+): Promise<Sources> {
+  if (raw === true || refs.length === 0) return []
+  const api = context.api()
+  return Promise.all([
+    api.get('/tasks', { filters: JSON.stringify({ service: refs }) }).catch(() => []),
+    api.get('/nodes').catch(() => []),
+    services ?? Promise.all(refs.map(ref => api.get(`/services/${encodeURIComponent(ref)}`))).catch(() => []),
+  ])
+}
+
 const CONTEXT = 'com.docker.swarm.'
 
 /** Converts the details before a line (com.docker.swarm.*=… pairs) to "service.slot.id@node". Caches the names. */
 class LogPrefix {
   readonly #context: CliContext
   readonly #options: ServiceLogOptions
+  readonly #sources: Sources | Promise<Sources>
   readonly #names = new Map<string, string>()
 
-  constructor(context: CliContext, options: ServiceLogOptions) {
+  constructor(context: CliContext, options: ServiceLogOptions, sources: Sources | Promise<Sources>) {
+    this.#sources = sources
     this.#context = context
     this.#options = options
   }
@@ -118,10 +151,11 @@ class LogPrefix {
         if (error instanceof ShoalError && error.kind === 'not-found') return undefined
         throw error
       })
+    const [tasks, nodes, services] = await this.#sources
     const [task = { NodeID: nodeId }, node, service] = await Promise.all([
-      find(`/tasks/${taskId}`),
-      find(`/nodes/${nodeId}`),
-      find(`/services/${serviceId}`),
+      tasks?.find(({ ID }) => ID === taskId) ?? find(`/tasks/${taskId}`),
+      nodes?.find(({ ID }) => ID === nodeId) ?? find(`/nodes/${nodeId}`),
+      services?.find(({ ID }) => ID === serviceId) ?? find(`/services/${serviceId}`),
     ])
     const isNamed = this.#options['no-resolve'] !== true
     const id = this.#options['no-trunc'] === true ? taskId : shortId(taskId)

@@ -37,12 +37,15 @@ export function taskListOptions(flags: FlagValues<typeof TASK_LIST_FLAGS>): Task
 /** The rows of `service ps`, `node ps` and `stack ps`: by name, newest first, older tasks of a slot after " \_ ". */
 export async function listTasks(
   context: CliContext,
-  tasks: readonly Task[],
+  pendingTasks: readonly Task[] | Promise<readonly Task[]>,
   options: TaskListOptions,
 ): Promise<Listing<TaskRow>> {
   const api = context.api()
-  const [services, nodes] =
-    options.noResolve === true ? [[], []] : await Promise.all([api.get('/services'), api.get('/nodes')])
+  const names = options.noResolve === true ? undefined : Promise.all([api.get('/services'), api.get('/nodes')])
+  // An error about the tasks comes first.
+  names?.catch(() => undefined)
+  const tasks = await pendingTasks
+  const [services, nodes] = (await names) ?? [[], []]
   const serviceNames = new Map(services.map(service => [service.ID, service.Spec?.Name ?? '']))
   const nodeNames = new Map(nodes.map(node => [node.ID, node.Description?.Hostname ?? node.ID ?? '']))
   const nameOf = (task: Task): string => `${serviceNames.get(task.ServiceID) ?? task.ServiceID ?? ''}.${slotOf(task)}`

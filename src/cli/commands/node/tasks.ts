@@ -13,7 +13,7 @@ export const NODE_PS = command({
   run: async (context, { words, flags }) => {
     const refs = words.length === 0 ? ['self'] : words
     const ids = await Promise.all(refs.map(async ref => (await readNode(context, ref)).ID ?? ''))
-    const tasks = await context.api().get('/tasks', { filters: filtersOf(flags.filter, { node: ids }) })
+    const tasks = context.api().get('/tasks', { filters: filtersOf(flags.filter, { node: ids }) })
     print(context, renderList(await listTasks(context, tasks, taskListOptions(flags)), flags))
   },
 })

@@ -16,7 +16,7 @@ export const SERVICE_PS = command({
     const ids = found.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
     const missing = found.flatMap(result => (result.status === 'rejected' ? [messageOf(result.reason)] : []))
     if (ids.length > 0) {
-      const tasks = await context.api().get('/tasks', { filters: filtersOf(flags.filter, { service: ids }) })
+      const tasks = context.api().get('/tasks', { filters: filtersOf(flags.filter, { service: ids }) })
       print(context, renderList(await listTasks(context, tasks, taskListOptions(flags)), flags))
     }
     if (missing.length > 0) throw new ShoalError('not-found', 'some-failed', missing.join('\n'))

@@ -34,8 +34,8 @@ export const STACK_TASKS = command({
   run: async (context, { words, flags }) => {
     const [name = ''] = words
     const filters = filtersOf([...flags.filter, `label=${STACK_LABEL}=${name}`])
-    const tasks = await context.api().get('/tasks', { filters })
-    if (tasks.length === 0) throw nothingFound(name)
-    print(context, renderList(await listTasks(context, tasks, taskListOptions(flags)), flags))
+    const listing = await listTasks(context, context.api().get('/tasks', { filters }), taskListOptions(flags))
+    if (listing.rows.length === 0) throw nothingFound(name)
+    print(context, renderList(listing, flags))
   },
 })
