@@ -170,7 +170,8 @@ export interface Execs {
       readonly size?: { readonly height: number; readonly width: number }
     },
   ): Promise<Attachment | undefined>
-  inspect(id: string): Promise<Readonly<Record<string, unknown>>>
+  /** With `wait`, first waits briefly for the command to end, and adds `Ended`. */
+  inspect(id: string, options?: { readonly wait: boolean }): Promise<Readonly<Record<string, unknown>>>
   resize(id: string, size: { readonly height: number; readonly width: number }): Promise<void>
 }
 

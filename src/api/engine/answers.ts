@@ -65,7 +65,7 @@ export interface Answers {
   'POST /containers/{id}/update': engine.ContainerUpdateResponse
   'POST /containers/{id}/wait': engine.ContainerWaitResponse
   'POST /containers/{id}/exec': { readonly Id: string }
-  'GET /exec/{id}/json': { readonly ExitCode?: number | null }
+  'GET /exec/{id}/json': { readonly ExitCode?: number | null; readonly Ended?: boolean }
   'POST /exec/{id}/start': void
   'POST /exec/{id}/resize': void
   'GET /distribution/{name...}/json': engine.DistributionInspect

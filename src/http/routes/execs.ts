@@ -17,7 +17,7 @@ export interface ExecsBackend {
     id: string,
     options: { readonly detach: boolean; readonly tty: boolean; readonly size?: TerminalSize },
   ): Promise<Attachment | undefined>
-  inspect(id: string): Promise<Readonly<Record<string, unknown>>>
+  inspect(id: string, options?: { readonly wait: boolean }): Promise<Readonly<Record<string, unknown>>>
   resize(id: string, size: TerminalSize): Promise<void>
 }
 
@@ -46,7 +46,9 @@ export function execRoutes(backend: ExecsBackend): readonly Route[] {
       return json(await backend.create(request.params.id ?? '', config), 201)
     }),
     route('POST', '/exec/{id}/start', request => start(backend, request)),
-    route('GET', '/exec/{id}/json', async ({ params }) => json(await backend.inspect(params.id ?? ''))),
+    route('GET', '/exec/{id}/json', async ({ params, query }) =>
+      json(await backend.inspect(params.id ?? '', { wait: query.flag('wait') })),
+    ),
     route('POST', '/exec/{id}/resize', async ({ params, query }) => {
       await backend.resize(params.id ?? '', terminalSize(query))
       return empty(200)

@@ -109,7 +109,7 @@ function withNodeInIds(execs: ExecsBackend, nodeId: string): ExecsBackend {
   return {
     create: async (ref, config) => ({ Id: execIdWithNode((await execs.create(ref, config)).Id, nodeId) }),
     start: async (id, options) => execs.start(localExecId(id), options),
-    inspect: async id => ({ ...(await execs.inspect(localExecId(id))), ID: id }),
+    inspect: async (id, options) => ({ ...(await execs.inspect(localExecId(id), options)), ID: id }),
     resize: async (id, size) => execs.resize(localExecId(id), size),
   }
 }

@@ -30,6 +30,8 @@ const SIGKILL = 9
 const CANNOT_START = 126
 /** Limit on ended execs that can be inspected; the oldest are dropped. */
 const ENDED_MAX = 1000
+/** How long an inspection waits for the command's end. After a longer command, another round trip hardly matters. */
+const END_WAIT_MS = 2000
 
 interface Exec {
   readonly id: string
@@ -41,6 +43,8 @@ interface Exec {
   launched: Launched | undefined
   exitCode: number | null
   pid: number
+  /** Wakes the inspections that wait for the end. */
+  readonly waiters: Set<() => void>
 }
 
 export interface LocalExecsOptions {
@@ -80,6 +84,7 @@ export class LocalExecs implements Execs {
       launched: undefined,
       exitCode: null,
       pid: 0,
+      waiters: new Set(),
     }
     this.#execs.set(exec.id, exec)
     container.execIds.add(exec.id)
@@ -156,13 +161,16 @@ export class LocalExecs implements Execs {
     )
   }
 
-  async inspect(id: string): Promise<Readonly<Record<string, unknown>>> {
-    const { config, container, state, exitCode, pid } = this.#get(id)
+  async inspect(id: string, { wait } = { wait: false }): Promise<Readonly<Record<string, unknown>>> {
+    const exec = this.#get(id)
+    if (wait && exec.state !== 'ended') await this.#awaitEnd(exec)
+    const { config, container, state, exitCode, pid } = exec
     const [entrypoint = '', ...args] = config.cmd
     return {
       ID: id,
       Running: state === 'running',
       ExitCode: exitCode,
+      ...(wait && { Ended: state === 'ended' }),
       ContainerID: container.id,
       Pid: pid,
       CanRemove: false,
@@ -178,6 +186,18 @@ export class LocalExecs implements Execs {
         ...(config.user === undefined ? {} : { user: config.user }),
       },
     }
+  }
+
+  #awaitEnd({ waiters }: Exec): Promise<void> {
+    return new Promise(resolve => {
+      const wake = (): void => {
+        limit.cancel()
+        waiters.delete(wake)
+        resolve()
+      }
+      const limit = this.#options.clock.after(END_WAIT_MS, wake)
+      waiters.add(wake)
+    })
   }
 
   async resize(id: string, size: { readonly height: number; readonly width: number }): Promise<void> {
@@ -306,6 +326,7 @@ export class LocalExecs implements Execs {
     exec.exitCode = code
     exec.pid = 0
     exec.launched = undefined
+    for (const wake of exec.waiters) wake()
     exec.container.execIds.delete(exec.id)
     this.#ended = [...this.#ended, exec.id]
     for (const id of this.#ended.slice(0, -ENDED_MAX)) this.#execs.delete(id)

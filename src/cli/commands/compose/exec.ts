@@ -43,9 +43,16 @@ export const COMPOSE_EXEC = command({
     privileged: toggle('Give the command extended privileges'),
   },
   run: async (baseContext, { words: [name = '', ...args], flags }) => {
-    using folder = await openFolderStack(baseContext, flags)
-    const { context } = folder
-    const container = await firstContainerOf(context, serviceNamed(folder, name), flags.index)
+    let listed: Promise<readonly string[]> | undefined
+    const alongside = (context: CliContext, stack: string): void => {
+      listed = containersOf(context, { ID: `${stack}_${name}` }, flags.index, { onlyCurrent: true }).catch(() => [])
+    }
+    using folder = await openFolderStack(baseContext, flags, { alongside })
+    const [{ context, stack }, service] = [folder, serviceNamed(folder, name)]
+    // The early list has guessed the service's name, and may be outdated during a rollout.
+    const isSettled = service.Rollout?.State === 'succeeded' && service.Spec?.Name === `${stack}_${name}`
+    const [first] = (await listed) ?? []
+    const container = (isSettled ? first : undefined) ?? (await firstContainerOf(context, service, flags.index))
     const { detach, privileged } = flags
     await delegate(context, CONTAINER_EXEC, [container, ...args], {
       ...sharedFlagsOf(context, flags),

@@ -88,11 +88,15 @@ export async function loadFolder(
 /**
  * Connects to the cluster and lists the stack's services. With --project-name, no Compose file is read.
  * @param readsNamedFiles read the files of `-f` even with --project-name
+ * @param alongside starts requests that share the round trip of that list
  */
 export async function openFolderStack(
   given: CliContext,
   flags: FolderFlags,
-  { readsNamedFiles = false } = {},
+  {
+    readsNamedFiles = false,
+    alongside,
+  }: { readonly readsNamedFiles?: boolean; readonly alongside?: (context: CliContext, stack: string) => void } = {},
 ): Promise<FolderStack> {
   const readsFiles = flags['project-name'] === undefined || (readsNamedFiles && flags.file.length > 0)
   const project = readsFiles ? await loadFolder(given, flags).catch(withNameHint) : undefined
@@ -100,6 +104,7 @@ export async function openFolderStack(
   const cluster = await openCluster(given)
   const close = (): void => cluster[Symbol.dispose]()
   try {
+    alongside?.(cluster.context, stack)
     return {
       context: cluster.context,
       stack,

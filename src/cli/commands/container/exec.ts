@@ -70,7 +70,12 @@ async function attachToExec(
 ): Promise<void> {
   const api = context.api()
   const { tty, interactive, size } = options
-  const stream = await api.hijack(`/exec/${id}/start`, { body: { Detach: false, Tty: tty, ...size } })
+  // Asking for the exit status now saves a round trip, but takes a second connection: over SSH, a concurrent login.
+  const asksEarly = (await api.endpoint()).kind !== 'ssh'
+  const starting = api.hijack(`/exec/${id}/start`, { body: { Detach: false, Tty: tty, ...size } })
+  const request = { query: { wait: true }, signal: context.signal }
+  const ending = asksEarly ? api.json('GET', `/exec/${id}/json`, request).catch(() => undefined) : undefined
+  const stream = await starting
   context.signal.addEventListener('abort', () => stream.destroy(), { once: true })
   using _resizeForwarding = tty
     ? forwardResizes(context, to => api.post(`/exec/${id}/resize`, undefined, to))
@@ -81,6 +86,7 @@ async function attachToExec(
     detachKeys: options.detachKeys,
   })
   if (end === 'detached') return void context.stderr.write('read escape sequence\n')
-  const { ExitCode: status } = await api.get(`/exec/${id}/json`)
+  const early = await ending
+  const { ExitCode: status } = early?.Ended === true ? early : await api.get(`/exec/${id}/json`)
   context.setExitCode(status ?? 0)
 }
