@@ -46,6 +46,16 @@ export const PUSHED_IMAGE_OPTION = 'shoal.image'
 export const CLUSTER_ALIAS_OPTION = 'shoal.alias:'
 /** Key in the response of a build for the cluster: the digest of all the build's inputs. */
 export const INPUTS_ANSWER = 'shoal.inputs'
+/** Label of a BuildKit worker that takes the next three options, and the frontend's name in `Control.Solve`. */
+export const DIRECT_SOLVE_LABEL = 'shoal.direct-solve'
+/** Frontend options with the Dockerfile and its ignore file in base64, so that the daemon need not ask for them. */
+export const DOCKERFILE_OPTION = 'shoal.dockerfile'
+export const DOCKERIGNORE_OPTION = 'shoal.dockerignore'
+/**
+ * Frontend option with more images that have the same build, separated by commas. The response has the digest that
+ * each one's own build would have, under `shoal.inputs:NAME`.
+ */
+export const SAME_IMAGES_OPTION = 'shoal.same-images'
 
 /** GET /swarm/builders: an entry for each node. */
 export interface BuilderJson {

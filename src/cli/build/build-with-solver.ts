@@ -20,7 +20,7 @@ import { reportFailure } from './progress/report-failure.ts'
 import { isTrue } from './request/attributes.ts'
 import { indexCaches, readCaches, type Caches } from './request/caches.ts'
 import { frontendOptions } from './request/frontend-options.ts'
-import { readInputs, type BuildInputs } from './request/inputs.ts'
+import { inlineDefinition, readInputs, type BuildInputs } from './request/inputs.ts'
 import { LOCAL_DELETE, readOutputs, type BuildOutput } from './request/outputs.ts'
 import { readSourcePolicy, SOURCE_POLICY_VARIABLE } from './request/policies.ts'
 import { OciLayout, type Descriptor } from './session/oci-layout.ts'
@@ -94,10 +94,14 @@ export async function runBuild(
   agents.serve(server)
   await serveSession(server, context, plan)
   const ref = createId(new CryptoRandom())
+  const frontend = frontendOf(options)
+  const isDirect = builder.solvesDirectly && call === undefined
   const request = {
     ref,
-    session: await openSession(context, builder, server, plan.inputs),
-    frontendAttrs: options,
+    session: createId(new CryptoRandom()),
+    ...(isDirect
+      ? { frontend: frontend.frontend, frontendAttrs: { ...frontend.frontendOpt, ...inlineDefinition(plan.inputs) } }
+      : { frontendAttrs: options }),
     sourcePolicy: await sourcePolicyFor(context, client),
     exporters: outputs.map(output => exporterOf(output, worker)),
     cache: { imports: caches.imports, exports: caches.exports },
@@ -108,7 +112,13 @@ export async function runBuild(
     internal: call !== undefined,
   }
   const deps = { client, clock: context.clock, signal: context.signal }
-  const solved = await solve(deps, request, frontendOf(options), onStatus)
+  // The daemon waits some seconds for the session, which may be too short for an SSH login.
+  const opensSessionFirst = !isDirect || (await context.api().endpoint()).kind === 'ssh'
+  const opening = openSession(context, builder, server, { id: request.session, inputs: plan.inputs })
+  if (opensSessionFirst) await opening
+  const solving = solve(deps, request, isDirect ? undefined : frontend, onStatus)
+  // A build that fails at once waits too, so that its session is closed with the server.
+  const [, solved] = await Promise.all([opening, solving.finally(() => opening)])
   indexCaches(caches, solved.answer)
   return { ...solved, plan, ref }
 }
@@ -162,14 +172,12 @@ function frontendOf(options: StringMap): { readonly frontend: string; readonly f
   return { frontend: 'gateway.v0', frontendOpt: { ...options, source, cmdline } }
 }
 
-/** @returns the session's id */
 async function openSession(
   { api, signal }: CliContext,
   { prefix, query }: Builder,
   server: SocketServer,
-  inputs: BuildInputs,
-): Promise<string> {
-  const id = createId(new CryptoRandom())
+  { id, inputs }: { readonly id: string; readonly inputs: BuildInputs },
+): Promise<void> {
   const headers = {
     'x-docker-expose-session-uuid': id,
     // The daemon caches the folders under this key, and requests only changed files the next time.
@@ -177,7 +185,6 @@ async function openSession(
     'x-docker-expose-session-grpc-method': server.paths,
   }
   server.serve(await api().hijack(`${prefix}/session`, { query, headers, isUnversioned: true, signal }, 'h2c'))
-  return id
 }
 
 function exporterOf({ type, attrs }: BuildOutput, { hasManifests, isShoal }: BuildWorker): BuildOutput {

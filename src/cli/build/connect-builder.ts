@@ -1,3 +1,4 @@
+import { DIRECT_SOLVE_LABEL } from '../../api/engine/pushed-image-json.ts'
 import { CONTROL_RPC } from '../../api/generated/buildkit/methods.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { SocketClient } from '../../platform/rpc/socket-client.ts'
@@ -20,6 +21,8 @@ export interface BuildWorker {
 export interface Builder extends Disposable {
   readonly client: SocketClient
   readonly worker: BuildWorker
+  /** Whether a build may be one call that brings its Dockerfile along. A deployer's may not. */
+  readonly solvesDirectly: boolean
   /** URL path prefix of the `/grpc` and `/session` requests. */
   readonly prefix: string
   /** Query parameters of the `/grpc` and `/session` requests. */
@@ -53,7 +56,8 @@ export async function connectBuilder(
       isShoal: version?.package === 'shoal',
       hostGateway: labels[`${WORKER_LABEL_PREFIX}.moby.host-gateway-ip`] ?? 'host-gateway',
     }
-    return { client, worker, prefix, query, [Symbol.dispose]: () => client[Symbol.dispose]() }
+    const solvesDirectly = DIRECT_SOLVE_LABEL in labels && stack === undefined
+    return { client, worker, solvesDirectly, prefix, query, [Symbol.dispose]: () => client[Symbol.dispose]() }
   } catch (error) {
     client[Symbol.dispose]()
     throw error

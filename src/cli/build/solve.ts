@@ -49,12 +49,13 @@ export interface SolveResult {
 /**
  * Runs one build: `Control.Solve` stays open while the client calls the frontend and returns its result. Every daemon
  * with BuildKit's API supports this, unlike naming the frontend in `Control.Solve`.
+ * @param frontend undefined if the request names it, which saves a round trip but yields no metadata
  * @throws `peer-call-failed`, see `failureOf`
  */
 export async function solve(
   { client, clock, signal }: SolveDeps,
   request: Draft<ControlSolveRequest> & { readonly ref: string },
-  frontend: Pick<ClientSolveRequest, 'frontend' | 'frontendOpt'>,
+  frontend: Pick<ClientSolveRequest, 'frontend' | 'frontendOpt'> | undefined,
   onStatus: (status: BuildStatus) => void,
 ): Promise<SolveResult> {
   const { ref } = request
@@ -64,17 +65,17 @@ export async function solve(
   const watching = (async () => {
     for await (const status of client.stream(CONTROL_RPC.status, streamOf({ ref }), options)) onStatus(status)
   })().catch(() => undefined)
-  const building = client
-    .unary(SOLVE, { ...frontend, allowResultReturn: true, allowResultArrayRef: true }, options)
-    .then(
+  const building =
+    frontend &&
+    client.unary(SOLVE, { ...frontend, allowResultReturn: true, allowResultArrayRef: true }, options).then(
       ({ result }): ClientReturnRequest => ({ result }),
       (error: unknown): ClientReturnRequest => ({ error: statusOf(error) }),
     )
   // Errors are ignored here: the daemon has ended the build, and `Control.Solve` reports why.
-  void building.then(outcome => client.unary(RETURN, outcome, options)).catch(() => undefined)
+  void building?.then(outcome => client.unary(RETURN, outcome, options)).catch(() => undefined)
   try {
     const { exporterResponse: answer } = await solving
-    const { result = new Uint8Array() } = await building
+    const { result = new Uint8Array() } = (await building) ?? {}
     return { answer, metadata: decode('BuildResult', result).metadata }
   } finally {
     const limit = clock.after(STATUS_WAIT_MS, () => ended.abort())

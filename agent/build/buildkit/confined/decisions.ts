@@ -1,4 +1,10 @@
-import { CLUSTER_ALIAS_OPTION, PUSHED_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
+import {
+  CLUSTER_ALIAS_OPTION,
+  DOCKERFILE_OPTION,
+  DOCKERIGNORE_OPTION,
+  PUSHED_IMAGE_OPTION,
+  SAME_IMAGES_OPTION,
+} from '../../../../src/api/engine/pushed-image-json.ts'
 import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import type { FrontendSolveRequest } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { GIT_REPOSITORY_REMEDY, notForDeployers } from '../../deployer-refusal.ts'
@@ -138,6 +144,9 @@ export const OPTIONS: Decisions = {
   'cgroup-parent': REFUSED,
   'local-sessionid:*': REFUSED,
   'sharedkey:localdir:*': REFUSED,
+  [DOCKERFILE_OPTION]: REFUSED,
+  [DOCKERIGNORE_OPTION]: REFUSED,
+  [SAME_IMAGES_OPTION]: REFUSED,
   contextkey: REFUSED,
   dockerfilekey: REFUSED,
   contextsubdir: REFUSED,

@@ -4,6 +4,7 @@ import type { BuildWorker, ControlSolveRequest } from '../../../../src/api/gener
 import { CONTROL_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { Confinement } from '../../../../src/api/engine/build-request.ts'
+import { DIRECT_SOLVE_LABEL } from '../../../../src/api/engine/pushed-image-json.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
@@ -188,6 +189,7 @@ export class BuildkitService {
       id: 'shoal',
       labels: {
         [`${LABEL}.executor`]: 'shoal',
+        [DIRECT_SOLVE_LABEL]: 'true',
         // Without this label, clients refuse outputs of type oci and docker, and push by themselves.
         [`${LABEL}.snapshotter`]: engine.snapshotter.driver,
         ...(gateway === undefined ? {} : { [`${LABEL}.moby.host-gateway-ip`]: gateway }),

@@ -4,6 +4,7 @@ import {
   CLUSTER_ALIAS_OPTION,
   PUSHED_IMAGE_OPTION,
   INPUTS_ANSWER,
+  SAME_IMAGES_OPTION,
 } from '../../../../src/api/engine/pushed-image-json.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
@@ -33,10 +34,13 @@ export interface Confined extends Confinement {
 
 /**
  * Options that do not affect the result, and so are left out of the digest of the build's inputs. Proxy settings are
- * left out because they vary with the client's machine.
+ * left out because they vary with the client's machine. Of Shoal's options only the image's name counts, which
+ * finishForCluster() adds.
  */
 const NON_INPUT_OPTIONS =
-  /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
+  /^(no-cache$|image-resolve-mode$|shoal\.|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
+/** Images beyond this number get no digest, so the client builds them again. */
+const SAME_IMAGES_MAX = 16
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
 interface ClusterDeps {
@@ -105,9 +109,14 @@ async function findBase(
  * its inputs for the Solve response. Does nothing for other builds.
  */
 export async function finishForCluster(build: ClientBuild, store: ImageStore): Promise<ExportAnswer> {
-  if (build.options[PUSHED_IMAGE_OPTION] === undefined) return {}
+  const { [PUSHED_IMAGE_OPTION]: image, [SAME_IMAGES_OPTION]: same } = build.options
+  if (image === undefined) return {}
   for (const id of build.kept) if (store.namesOf(id).length === 0) await store.marks.set(id, 'cache')
-  return { [INPUTS_ANSWER]: keyOf(...build.inputs.toSorted()) }
+  const inputsOf = (name: string): string => keyOf(...[...build.inputs, keyOf(PUSHED_IMAGE_OPTION, name)].sort())
+  const others = (same?.split(',', SAME_IMAGES_MAX) ?? []).map(
+    name => [`${INPUTS_ANSWER}:${name}`, inputsOf(name)] as const,
+  )
+  return { [INPUTS_ANSWER]: inputsOf(image), ...Object.fromEntries(others) }
 }
 
 function nameKey(name: string): string {

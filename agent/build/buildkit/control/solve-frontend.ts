@@ -1,4 +1,5 @@
 import { make } from '../../../../src/api/codec/codec.ts'
+import { DOCKERFILE_OPTION, DOCKERIGNORE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import type {
   BuildDefinition,
   FrontendSolveRequest,
@@ -126,9 +127,11 @@ function openExchange(request: FrontendSolveRequest, { build, terms, client, eng
   return exchange
 }
 
-/** The options for the history and attestations, without passwords in URLs or cache tokens. */
+/** The options for the history and attestations, without passwords in URLs, cache tokens or files. */
 export function redactedOptions(options: FrontendOptions): FrontendOptions {
-  const entries = Object.entries(options).filter(([name]) => name !== 'cache-imports')
+  const entries = Object.entries(options).filter(
+    ([name]) => !['cache-imports', DOCKERFILE_OPTION, DOCKERIGNORE_OPTION].includes(name),
+  )
   return Object.fromEntries(entries.map(([name, value]) => [name, value.replace(/^(\w+:\/\/)[^/@]*@/, '$1')]))
 }
 

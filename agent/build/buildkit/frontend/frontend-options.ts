@@ -1,4 +1,10 @@
-import { CLUSTER_ALIAS_OPTION, PUSHED_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
+import {
+  CLUSTER_ALIAS_OPTION,
+  DOCKERFILE_OPTION,
+  DOCKERIGNORE_OPTION,
+  PUSHED_IMAGE_OPTION,
+  SAME_IMAGES_OPTION,
+} from '../../../../src/api/engine/pushed-image-json.ts'
 import { checkOptions, notSupported, type OptionTable } from '../control/option-table.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 
@@ -15,6 +21,9 @@ export const FRONTEND_OPTIONS: OptionTable = {
   'image-resolve-mode': ['default', 'local', 'pull'],
   [PUSHED_IMAGE_OPTION]: 'text',
   [`${CLUSTER_ALIAS_OPTION}*`]: 'text',
+  [DOCKERFILE_OPTION]: 'text',
+  [DOCKERIGNORE_OPTION]: 'text',
+  [SAME_IMAGES_OPTION]: 'text',
   // Contexts.
   context: 'text',
   'context:*': 'text',

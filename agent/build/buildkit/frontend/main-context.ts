@@ -25,7 +25,8 @@ export async function openMainContext(
   const { filename = '', context: address = '', dockerfilekey } = options
   const name = filename === '' ? 'Dockerfile' : filename
   const input = deps.inputs['context']
-  if (address === '' && input === undefined) return { definition: await readClientDockerfile(name, deps, true, signal) }
+  if (address === '' && input === undefined)
+    return { definition: await readClientDockerfile(name, { ...deps, options }, true, signal) }
   const step = deps.build.progress.begin(`[internal] load remote build context`)
   let folder: ContextFolder | undefined
   try {

@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { DOCKERFILE_OPTION, DOCKERIGNORE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import {
   checkDefinitionSize,
@@ -11,6 +12,7 @@ import type { BuildClient } from '../session/client-session.ts'
 import { folderSender } from '../session/receive-files.ts'
 import { SmallFiles } from '../session/small-files.ts'
 import type { LoadedDockerfile } from './check-definition.ts'
+import type { FrontendOptions } from './frontend-request.ts'
 import type { FolderDeps } from './open-folder.ts'
 
 const IGNORE_FILE = '.dockerignore'
@@ -18,7 +20,11 @@ const IGNORE_FILE = '.dockerignore'
 /** Reads the Dockerfile and ignore patterns from the client. NAME.dockerignore takes precedence over .dockerignore. */
 export async function readClientDockerfile(
   name: string,
-  { build, ownerOf }: Pick<FolderDeps, 'ownerOf'> & { readonly build: ClientBuild },
+  {
+    build,
+    ownerOf,
+    options = {},
+  }: Pick<FolderDeps, 'ownerOf'> & { readonly build: ClientBuild; readonly options?: FrontendOptions },
   hasClientContext: boolean,
   signal: AbortSignal,
 ): Promise<LoadedDockerfile> {
@@ -27,6 +33,16 @@ export async function readClientDockerfile(
     const [names, dockerfileIgnoreName] = [spellingsOf(name), `${name}${IGNORE_FILE}`]
     // ownerOf() finds the client session that serves the named folder.
     const sender = folderSender(await ownerOf('dockerfile'), 'dockerfile', signal)
+    const { [DOCKERFILE_OPTION]: dockerfile, [DOCKERIGNORE_OPTION]: ignore = '' } = options
+    if (dockerfile) {
+      const inline = {
+        text: inlineText(name, dockerfile),
+        excludes: ignorePatterns(inlineText(IGNORE_FILE, ignore)),
+        step,
+      }
+      step.end()
+      return inline
+    }
     using files = await SmallFiles.open(sender, [...names, dockerfileIgnoreName])
     const text = await readText(files, names.find(each => files.sizeOf(each) !== undefined) ?? name)
     if (text === undefined) throw noDockerfile(name, files.isDirectory(name) ? 'is a directory' : undefined)
@@ -64,4 +80,10 @@ async function readText(files: SmallFiles, name: string): Promise<string | undef
   if (size === undefined) return undefined
   checkDefinitionSize(name, size)
   return definitionText(name, await files.read(name, DEFINITION_BYTES_MAX))
+}
+
+function inlineText(name: string, base64: string): string {
+  const bytes = Buffer.from(base64, 'base64')
+  checkDefinitionSize(name, bytes.length)
+  return definitionText(name, bytes)
 }

@@ -1,6 +1,7 @@
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { familiarRepository, parseReference } from '../../../api/engine/image-reference.ts'
+import { DOCKERFILE_OPTION, DOCKERIGNORE_OPTION } from '../../../api/engine/pushed-image-json.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { splitPair } from '../../../base/text/parse-values.ts'
 import { badValue } from '../../container/values.ts'
@@ -14,6 +15,7 @@ import type { OfferedLayout } from '../session/serve-layouts.ts'
 /** This special host name tells the daemon to fetch the context archive from the client. */
 const UPLOAD_ADDRESS = 'http://buildkit-session/context'
 const DOCKERFILE = 'Dockerfile'
+const INLINE_BYTES_MAX = 64 * 1024
 
 /** Where the contexts and the Dockerfile of a build are. */
 export interface BuildInputs {
@@ -53,6 +55,27 @@ export async function readInputs(
     }
   }
   return { options, folders, layouts, definition: main.definition ?? new Map(), archive: main.archive }
+}
+
+/** The options that carry a folder's Dockerfile and ignore file. None if one is unusual: the daemon then asks. */
+export function inlineDefinition({
+  options: { filename = '' },
+  folders,
+  definition,
+}: BuildInputs): BuildInputs['options'] {
+  const [folder, dockerfile] = [folders.get('context'), definition.get(filename)]
+  if (folder === undefined || dockerfile === undefined) return {}
+  const ignore = definition.get(`${filename}.dockerignore`) ?? readSmallFile(join(folder, '.dockerignore'))
+  if (ignore === undefined || dockerfile.length + ignore.length > INLINE_BYTES_MAX) return {}
+  const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
+  return { [DOCKERFILE_OPTION]: base64(dockerfile), [DOCKERIGNORE_OPTION]: base64(ignore) }
+}
+
+/** Empty if the file is missing; undefined if it is large, or not a regular file. */
+function readSmallFile(path: string): Uint8Array | undefined {
+  const stats = lstatSync(path, { throwIfNoEntry: false })
+  if (stats === undefined) return new Uint8Array()
+  return stats.isFile() && stats.size <= INLINE_BYTES_MAX ? readNamedFile(path) : undefined
 }
 
 type MainInputs = Pick<BuildInputs, 'options' | 'archive'> & {

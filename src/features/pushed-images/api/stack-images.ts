@@ -15,6 +15,7 @@ import { PUSHED_IMAGES_RPC } from '../../../api/generated/methods.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { outOfScope } from '../../../api/swarm/stack-scope.ts'
+import { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
 import { sha256Digest } from '../../../system/sha256.ts'
@@ -42,6 +43,8 @@ type ImageName = Pick<PushedImage, 'repository' | 'tag'>
 export class StackImages {
   readonly #deps: StackImagesDeps
   readonly #call: ReturnType<typeof managerCaller>
+  /** A result that gets several names is stored for one at a time, so that its blobs are copied once. */
+  readonly #storing = new KeyedMutex()
 
   constructor(deps: StackImagesDeps) {
     this.#deps = deps
@@ -81,6 +84,16 @@ export class StackImages {
    * reused, because running the steps again would give a different digest.
    */
   async storeBuild(
+    request: StoreBuildRequest,
+    deployer: Deployer | undefined,
+    signal: AbortSignal,
+  ): Promise<StoredImageJson> {
+    return this.#storing.run(`${request.Stack} ${request.Results[0]?.Image}`, () =>
+      this.#storeBuild(request, deployer, signal),
+    )
+  }
+
+  async #storeBuild(
     { Name, Stack, Results, Fresh }: StoreBuildRequest,
     deployer: Deployer | undefined,
     signal: AbortSignal,

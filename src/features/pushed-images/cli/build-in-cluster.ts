@@ -1,10 +1,10 @@
 import { parseReference } from '../../../api/engine/image-reference.ts'
-import type { StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
+import type { BuilderJson, StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
-import { imageKey, orderBuilds } from './build-order.ts'
+import { imageKey, orderBuilds, sameBuilds } from './build-order.ts'
 import { describeUnavailableBuilders } from './choose-builder.ts'
 import { BuildFailed, ClusterBuilds, type ClusterBuildsDeps, ImageNameMapping } from './cluster-builds.ts'
 import { StackBuildProgress } from './stack-progress.ts'
@@ -20,6 +20,8 @@ export interface ClusterBuildOptions {
   readonly push?: boolean | readonly string[]
   /** Also tags each image in the builder's engine, so that `run` finds it. Ignored for a deployer. */
   readonly isTagged?: boolean
+  /** The cluster's nodes, if the caller has them. */
+  readonly builders?: readonly BuilderJson[] | undefined
 }
 
 /**
@@ -34,7 +36,7 @@ export async function buildInCluster(
   options: ClusterBuildOptions = {},
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (given.length === 0) return new Map()
-  const nodes = await callImageApi(context, 'GET', '/swarm/builders')
+  const nodes = options.builders ?? (await callImageApi(context, 'GET', '/swarm/builders'))
   const isDeployer = nodes.some(({ Confined }) => Confined)
   const builds = given.map(build => applyBuildOptions(build, isDeployer ? { ...options, isTagged: false } : options))
   const images = [...new Set(builds.map(({ image }) => image))]
@@ -58,14 +60,17 @@ async function buildAll(
   await using cluster = new ClusterBuilds({ ...deps, context: { ...context, signal }, progress })
   const limiter = new Limiter(CONCURRENT_BUILDS_MAX)
   const answers = new Map<string, StoredImageJson>()
+  const ordered = orderBuilds(builds)
   const run = async (build: StackBuild): Promise<void> => {
     signal.throwIfAborted()
     const { image } = build
-    answers.set(imageKey(image) ?? '', await cluster.store(build))
+    const left = ordered.map(each => each.build).filter(each => !answers.has(imageKey(each.image) ?? ''))
+    const stored = left.includes(build) ? await cluster.store(build, sameBuilds(build, left)) : []
+    for (const [name, answer] of stored) answers.set(imageKey(name) ?? '', answer)
     if (typeof push === 'boolean' ? push && hasRegistryHost(image) : push.includes(image)) await cluster.push(build)
   }
   const ends = new Map<StackBuild, Promise<void>>()
-  for (const { build, after } of orderBuilds(builds)) {
+  for (const { build, after } of ordered) {
     const turn = Promise.all(after.flatMap(other => ends.get(other) ?? []))
     ends.set(
       build,

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
 import { parseReference, referenceKey } from '../../../api/engine/image-reference.ts'
 import { isAddress } from '../../../cli/build/context-kinds.ts'
 import { defaultDockerfile } from '../../../cli/build/request/inputs.ts'
@@ -32,6 +33,14 @@ export function orderBuilds(builds: readonly StackBuild[]): readonly OrderedBuil
   }
   ;[...byName.values()].sort((a, b) => builds.indexOf(a) - builds.indexOf(b)).forEach(add)
   return [...ordered].map(([build, after]) => ({ build, after }))
+}
+
+/** The other builds that differ from this one only in their image's name, and so have the same result. */
+export function sameBuilds(build: StackBuild, all: readonly StackBuild[]): readonly StackBuild[] {
+  const same = all.filter(other => other !== build && isDeepStrictEqual({ ...other, image: build.image }, build))
+  // In FROM, a build's own name means another image than it does for other builds.
+  const bases = referencedImages(build).map(imageKey)
+  return [build, ...same].some(({ image }) => bases.includes(imageKey(image))) ? [] : same
 }
 
 /** Normalizes an image name for comparison. Undefined if it is not a valid reference. */

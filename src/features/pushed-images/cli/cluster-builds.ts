@@ -8,6 +8,7 @@ import {
   type StoredImageJson,
   CLUSTER_ALIAS_OPTION,
   PUSHED_IMAGE_OPTION,
+  SAME_IMAGES_OPTION,
 } from '../../../api/engine/pushed-image-json.ts'
 import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { outOfScope } from '../../../api/swarm/stack-scope.ts'
@@ -48,6 +49,9 @@ export interface ClusterBuildsDeps {
   readonly progress: StackBuildProgress
 }
 
+/** The results of a build for one platform, by the image's name in the stack file. */
+type BuildResults = ReadonlyMap<string, BuildResultJson>
+
 /** The builds of one deployment. They share a connection to each builder. */
 export class ClusterBuilds implements AsyncDisposable {
   readonly #deps: ClusterBuildsDeps
@@ -57,16 +61,29 @@ export class ClusterBuilds implements AsyncDisposable {
     this.#deps = deps
   }
 
-  /** Builds the image for each platform, and has the manager store the results. @throws `build-failed` */
-  async store(build: StackBuild): Promise<StoredImageJson> {
+  /**
+   * Builds the image for each platform, and has the manager store the results.
+   * @param same builds with the same result. Their images are stored too, if the builders support that.
+   * @returns the stored images by name
+   * @throws `build-failed`
+   */
+  async store(build: StackBuild, same: readonly StackBuild[]): Promise<ReadonlyMap<string, StoredImageJson>> {
     const { context, stack, names } = this.#deps
-    const { image, flags } = build
-    const Results: BuildResultJson[] = []
+    const { flags } = build
+    const others = same.map(({ image }) => image)
+    const built: BuildResults[] = []
     for (const platform of this.#platformsOf(build))
-      Results.push(await (this.#isClassic(build) ? this.#buildClassic(build, platform) : this.#build(build, platform)))
+      built.push(
+        await (this.#isClassic(build) ? this.#buildClassic(build, platform) : this.#build(build, platform, others)),
+      )
     const Fresh = flags['no-cache'] === true || (flags['no-cache-filter'] ?? []).length > 0
-    const request: StoreBuildRequest = { Name: names.of(image), Stack: stack, Results, Fresh }
-    return callImageApi(context, 'POST', '/swarm/builds', request)
+    const storeAs = async (image: string) => {
+      const Results = built.flatMap(results => results.get(image) ?? [])
+      const request: StoreBuildRequest = { Name: names.of(image), Stack: stack, Results, Fresh }
+      return [image, await callImageApi(context, 'POST', '/swarm/builds', request)] as const
+    }
+    const complete = [build.image, ...others].filter(image => built.every(results => results.has(image)))
+    return new Map(await Promise.all(complete.map(storeAs)))
   }
 
   /** Pushes a just-built image from the builder's cache to its registry, with the attestations of the stack file. */
@@ -103,22 +120,36 @@ export class ClusterBuilds implements AsyncDisposable {
     return platform.length > 0 ? platformsOf({ platform }, {}).toSorted() : platformsOfNodes(this.#deps.nodes)
   }
 
-  async #build(build: StackBuild, platform: string): Promise<BuildResultJson> {
+  async #build(build: StackBuild, platform: string, others: readonly string[]): Promise<BuildResults> {
     const node = chooseBuilder(this.#deps.nodes, platform)
     // Of a multi-platform build, tag only the image that can run on the builder node.
     const isForeign = architectureOf(platform) !== node.Architecture && this.#platformsOf(build).length > 1
-    const answer = await this.#solve(build, node, { platform: [platform], ...(isForeign ? { tag: [] } : {}) })
-    return { Node: node.ID, Image: answer['containerimage.config.digest'] ?? '', Inputs: answer[INPUTS_ANSWER] ?? '' }
+    const answer = await this.#solve(build, node, { platform: [platform], ...(isForeign ? { tag: [] } : {}) }, others)
+    const result = { Node: node.ID, Image: answer['containerimage.config.digest'] ?? '' }
+    const results = new Map([[build.image, { ...result, Inputs: answer[INPUTS_ANSWER] ?? '' }]])
+    for (const image of others) {
+      const Inputs = answer[`${INPUTS_ANSWER}:${image}`]
+      if (Inputs !== undefined) results.set(image, { ...result, Inputs })
+    }
+    return results
   }
 
-  async #solve(build: StackBuild, node: BuilderJson, changes: Partial<BuildFlags>): Promise<Record<string, string>> {
+  async #solve(
+    build: StackBuild,
+    node: BuilderJson,
+    changes: Partial<BuildFlags>,
+    others: readonly string[] = [],
+  ): Promise<Record<string, string>> {
     const { context, progress, names } = this.#deps
     const { image } = build
     refuseRego(build.context, toBuildRequest(build).flags)
-    const order = { ...toBuildRequest(build, changes), options: names.optionsFor(image) }
+    const order = toBuildRequest(build, changes)
     const label = this.#platformsOf(build).length > 1 ? `${image} ${order.flags.platform.join(',')}` : image
     try {
-      return (await runBuild(context, await this.#connect(node), order, status => progress.show(label, status))).answer
+      const builder = await this.#connect(node)
+      const same = builder.solvesDirectly && others.length > 0 && { [SAME_IMAGES_OPTION]: others.join(',') }
+      const options = { ...names.optionsFor(image), ...same }
+      return (await runBuild(context, builder, { ...order, options }, status => progress.show(label, status))).answer
     } catch (error) {
       if (context.signal.aborted || !hasCode(error, 'peer-call-failed')) throw error
       throw new BuildFailed(image, node.Hostname, error)
@@ -126,7 +157,7 @@ export class ClusterBuilds implements AsyncDisposable {
   }
 
   /** Builds on the connected manager with the classic builder, which alone supports user-defined networks. */
-  async #buildClassic(build: StackBuild, platform: string): Promise<BuildResultJson> {
+  async #buildClassic(build: StackBuild, platform: string): Promise<BuildResults> {
     const { context, nodes } = this.#deps
     const { ID = '', Hostname = 'the manager', Confined } = nodes.find(({ Self }) => Self) ?? {}
     if (Confined === true)
@@ -138,7 +169,7 @@ export class ClusterBuilds implements AsyncDisposable {
     const { path, flags, stdin } = toBuildRequest(build, { platform: [platform], tag })
     if (!(await buildImage(context, path, flags, stdin))) throw new BuildFailed(build.image, Hostname)
     const { Id = '' } = await context.api().get(`/images/${build.image}/json`)
-    return { Node: ID, Image: Id, Inputs: '' }
+    return new Map([[build.image, { Node: ID, Image: Id, Inputs: '' }]])
   }
 
   #connect({ ID, Self, Hostname, Confined = false }: BuilderJson): Promise<Builder> {

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { BuilderJson } from '../../../api/engine/pushed-image-json.ts'
 import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
-import { orderBuilds } from './build-order.ts'
+import { orderBuilds, sameBuilds } from './build-order.ts'
 import { describeUnavailableBuilders, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import { ImageNameMapping } from './cluster-builds.ts'
 import { hasRegistryHost } from './stored-image.ts'
@@ -64,6 +64,13 @@ test('builds of one folder take turns, and an image is built once', () => {
     { build: job, after: [web] },
     { build: other, after: [] },
   ])
+})
+
+test('builds are the same if only their names differ, and their Dockerfile uses neither name', () => {
+  const web = { image: 'web', context: '.', flags: {}, dockerfile: 'FROM base' }
+  const job = { ...web, image: 'job' }
+  assert.deepEqual(sameBuilds(web, [web, job, { ...job, context: 'o' }, { ...job, flags: { target: 'a' } }]), [job])
+  assert.deepEqual(sameBuilds(web, [web, { ...web, image: 'base' }]), [])
 })
 
 test('each stack and service gives a valid name, without a host', () => {
