@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import { hostname } from 'node:os'
 import { posix } from 'node:path'
 import type { Readable } from 'node:stream'
+import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -27,6 +28,8 @@ export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchang
   readonly mayBind?: boolean
   /** Adapt only the mounts, and keep the semantics of `stack deploy` for everything else. */
   readonly usesStackSemantics?: boolean
+  /** The daemon's information, if the caller has it. */
+  readonly info?: SystemInfo
 }
 
 /**
@@ -37,10 +40,10 @@ export async function readProject(
   context: CliContext,
   stack: string,
   model: StackModel,
-  { folder, mayBind = true, usesStackSemantics, hostNodes, unchanged, deployedVolumes }: ReadOptions,
+  { folder, mayBind = true, usesStackSemantics, hostNodes, unchanged, deployedVolumes, info }: ReadOptions,
 ): Promise<Project> {
   const api = context.api()
-  const { Name, Swarm } = await api.get('/info')
+  const { Name, Swarm } = info ?? (await api.get('/info'))
   const nodeCount = Swarm?.Nodes ?? 1
   // A Unix socket does not prove that the daemon is local: ssh and virtual machines forward sockets.
   const isLocalDaemon = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()

@@ -37,6 +37,8 @@ export interface Cluster extends Disposable {
   readonly title: string
   /** The Docker context's name if `up` picked it implicitly, in which case other commands would not use it. */
   readonly implicitContext: string | undefined
+  /** Fails if the server is unreachable or unfit. `up` runs it along with its first reads, before any retry. */
+  readonly check?: () => Promise<void>
 }
 
 /** @throws ShoalError `no-cluster-chosen` */

@@ -10,14 +10,14 @@ import { nameInStack } from '../../api/swarm/stack.ts'
 import { abortable } from '../../base/async/abort.ts'
 import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Omitted } from '../../compose/load/read-file.ts'
+import type { StackModel } from '../../compose/model.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
-import { warnIfFollowed } from '../../features/follow/cli/follow-api.ts'
+import { readFollowWarning } from '../../features/follow/cli/follow-api.ts'
 import type { IngressStatus } from '../../features/ingress/model.ts'
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
 import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
 import { readRemovedServices } from '../../features/removed-services/cli.ts'
-import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
 import { count, text, texts, toggle, unsupported, type Flag, type FlagValues } from '../command/flag.ts'
@@ -186,11 +186,13 @@ export const UP = command({
     }
     const source = await named.sops.run(() => findSource(process.cwd(), baseContext.environment, named))
     using cluster = await openCluster(baseContext)
-    // The first request runs alone, so that later connections can reuse its SSH login.
-    await abortable(requireStackApi(cluster.context), baseContext.signal)
+    let checked: Promise<void> | undefined
+    const check = (): Promise<void> => (checked ??= requireStackApi(cluster.context))
     try {
-      await abortable(up(cluster, source, flags), baseContext.signal)
+      await abortable(up({ ...cluster, check }, source, flags), baseContext.signal)
     } catch (error) {
+      // An unreachable server, or one that is not Shoal, explains any other error.
+      if (!baseContext.signal.aborted) await abortable(check(), baseContext.signal)
       if (baseContext.signal.aborted)
         printError(
           baseContext,
@@ -204,10 +206,10 @@ export const UP = command({
 
 export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
   const deployment = await loadDeployment(cluster, source, flags, checkout)
-  const { context, stack, model, start, isPreview } = deployment
+  const { context, stack, model, start, ingress, info, isPreview } = deployment
   const isDryRun = flags['dry-run']
 
-  const { project, origin, ingress, info } = await readProjectAndCluster(deployment)
+  const [project, origin] = await readProjectAndOrigin(deployment)
   const checkBuilt = await checkout?.check(project)
   const authority = flags['acme-directory']
   await prepareIngress(context, model, ingress, { authority, mayPromptUser: !flags.yes && !isPreview, isDryRun })
@@ -240,7 +242,7 @@ async function loadDeployment(
 ): Promise<Deployment> {
   const { context } = cluster
   const loadContext = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
-  const loaded = await loadModel(loadContext, source, flags)
+  const loaded = await loadModel({ ...cluster, context: loadContext }, source, flags)
   const { stack, model, start, variables, settings } = loaded
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
@@ -248,23 +250,25 @@ async function loadDeployment(
   const selected = servicesToDeploy({ stack, model }, start.services, flags)
   const isPreview = flags.preview !== undefined
   const isWorkingCopy = !isPreview && checkout === undefined
+  if (isWorkingCopy && loaded.followWarning !== undefined) printError(context, loaded.followWarning)
   return { ...loaded, context, source, flags, checkout, selected, isPreview, isWorkingCopy }
 }
 
-async function readProjectAndCluster(deployment: Deployment) {
-  const { context, source, checkout, stack, model, start, removed, variables, isWorkingCopy } = deployment
-  const [project, origin, ingress, info] = await reconnecting(context, async () =>
+async function readProjectAndOrigin(deployment: Deployment) {
+  const { context, source, checkout, stack, model, start, removed, info, variables, isWorkingCopy } = deployment
+  return reconnecting(context, async () =>
     Promise.all([
       readDeployedConstraints(context, stack, model, start.services, removed).then(async deployed =>
-        readProject(context, stack, withImageNames(stack, model), { ...source, ...deployed, mayBind: isWorkingCopy }),
+        readProject(context, stack, withImageNames(stack, model), {
+          ...source,
+          ...deployed,
+          info,
+          mayBind: isWorkingCopy,
+        }),
       ),
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
-      readIngress(context),
-      context.api().get('/info'),
-      isWorkingCopy ? warnIfFollowed(context, stack) : undefined,
     ]),
   )
-  return { project, origin, ingress, info }
 }
 
 /** Builds the images, and returns a request that deploys every service of the project. */
@@ -275,6 +279,7 @@ async function build(deployment: Deployment, project: Project, pulled?: PulledSe
     quiet: flags.quiet || flags['quiet-build'],
     withRegistryAuth: flags['with-registry-auth'],
     pulled,
+    builders: deployment.builders,
     noCache: flags['no-cache'],
     pull: flags.pull === true,
     push: flags.push && !flags['dry-run'],
@@ -362,7 +367,7 @@ function fullName(stack: string, service: string): string {
  * Loads the Compose files and reads the deployed stack. Reading the stack before the build lets `up` detect deployments
  * that others make during the build.
  */
-async function loadModel(context: CliContext, source: Source, flags: UpOptions) {
+async function loadModel({ context, check }: Cluster, source: Source, flags: UpOptions) {
   const { settings, ...options } = await loadOptionsOf(context, source, {
     ...secretCommands(context, flags),
     envFiles: flags['env-file'],
@@ -372,12 +377,14 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
   })
   const variables = new Map<string, boolean | undefined>()
   const omitted: Omitted[] = []
-  const states = new Map<string, readonly [StackState, RemovedServicesJson]>()
-  const stateOf = async (stack: string) => {
-    const read = async () => Promise.all([readState(context, stack), readRemovedServices(context, stack)])
-    const [start, removed] = states.get(stack) ?? (await reconnecting(context, read))
-    states.set(stack, [start, removed])
-    return { start, removed }
+  const states = new Map<string, ReturnType<typeof readCluster>>()
+  const stateOf = (stack: string, model: StackModel) => {
+    const read = () => readCluster(context, stack, model)
+    const state =
+      states.get(stack) ??
+      Promise.all([check?.(), read().catch(() => undefined)]).then(([, first]) => first ?? reconnecting(context, read))
+    states.set(stack, state)
+    return state
   }
   const loadWith = async (adjust: (options: LoadOptions) => LoadOptions) => {
     const onVariable = (name: string, value: string | undefined): void => {
@@ -386,7 +393,7 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     }
     const onOmitted = (each: Omitted): void => void omitted.push(each)
     const { stack, model } = await loadWithNamedServices({ ...adjust(options), onVariable, onOmitted }, flags.services)
-    const { start, removed } = await stateOf(stack)
+    const { start, removed } = await stateOf(stack, model)
     return {
       stack,
       model: withHostNames(withFlags(model, flags, { stack, deployed: start.services }), flags.host, {
@@ -397,9 +404,26 @@ async function loadModel(context: CliContext, source: Source, flags: UpOptions) 
     }
   }
   const { stack, model } = await loadStackOrReservePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
-  // Also returns `start`, the stack's state before the build, and `removed`, what is recorded of its removed services:
-  // their --host values, and the nodes that hold their bind-mounted data.
-  return { stack, model, variables, omitted, settings, ...(await stateOf(stack)) }
+  return { stack, model, variables, omitted, settings, ...(await stateOf(stack, model)) }
+}
+
+/**
+ * Reads, in one round trip, what `up` needs before it builds. `start` is the stack's state, and `removed` what is
+ * recorded of its removed services: their --host values, and the nodes that hold their bind-mounted data.
+ */
+async function readCluster(context: CliContext, stack: string, model: StackModel) {
+  const api = context.api()
+  const hasBuilds = Object.values(model.services).some(service => service.build !== undefined)
+  const [start, removed, ingress, info, followWarning, builders] = await Promise.all([
+    readState(context, stack),
+    readRemovedServices(context, stack),
+    readIngress(context),
+    api.get('/info'),
+    readFollowWarning(context, stack),
+    // After an error, the build asks again and explains it.
+    hasBuilds ? api.get('/swarm/builders').catch(() => undefined) : undefined,
+  ])
+  return { start, removed, ingress, info, followWarning, builders }
 }
 
 async function printOutcome(

@@ -4,7 +4,6 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../../cli/cli-context.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
-import { isShoalServer } from '../../../cli/stack/stack-services.ts'
 
 /** Calls an API route of followed stacks. @throws ShoalError `managers-outdated` if the daemon lacks the route */
 export async function callFollowApi<M extends string, P extends string>(
@@ -31,15 +30,21 @@ export async function listFollows(context: CliContext): Promise<readonly FollowJ
  * deletes keys which may be the only way to decrypt its secrets.
  */
 export async function warnIfFollowed(context: CliContext, stack: string): Promise<void> {
+  const warning = await readFollowWarning(context, stack)
+  if (warning !== undefined) printError(context, warning)
+}
+
+/** The text of `warnIfFollowed`; undefined if the stack follows nothing, or the daemon does not tell. */
+export async function readFollowWarning(context: CliContext, stack: string): Promise<string | undefined> {
   try {
-    const follow = (await isShoalServer(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)
-    if (!follow) return
-    printError(
-      context,
+    const follow = (await context.api().get(FOLLOWS_PATH)).find(({ Stack }) => Stack === stack)
+    return (
+      follow &&
       `Warning: this stack follows ${follow.Repository}. The next commit deploys ${stack} again if it changes the ` +
-        `stack's files, and so does a sync. To end that: shoal stack unfollow ${stack}`,
+        `stack's files, and so does a sync. To end that: shoal stack unfollow ${stack}`
     )
   } catch (error) {
-    if (!hasCode(error, 'managers-outdated') && !hasCode(error, 'api-error')) throw error
+    if (hasCode(error, 'api-error')) return undefined
+    throw error
   }
 }
