@@ -17,7 +17,21 @@ const PROGRAMS = [
   'src/platform/storage/log-thread.js',
 ]
 /** Packages that few commands need: files of their own, which the others do not have to read. */
-const APART = ['age-encryption', 'protobufjs', 'tar-stream', 'yaml']
+const APART = ['age-encryption', 'protobufjs', 're2js', 'tar-stream', 'yaml']
+const CLI_MAIN = 'dist/src/cli/main.js'
+/**
+ * The parts of the command line, since a start takes time for each byte that it loads. A part has the modules that
+ * match, and those that they import statically, unless an earlier part has them.
+ */
+const CLI_PARTS = {
+  main: /cli\/main\.js/,
+  lists: /commands\/((?!machine)\w+\/(list|.*tasks|dial)|container\/exec|system\/status)|client\/.*connection/,
+  compose: /commands\/(compose\/(ps|exec)|\w+\/logs)\.js/,
+  up: /cli\/(up\/|build-in-cluster)/,
+  rest: /./,
+}
+/** Every command loads the main part, which one careless static import can make several times as large. */
+const MAIN_BYTES_MAX = 200_000
 /** A character that `keepAscii` escapes moves the places after it, up to the end of its line. */
 const LINE_LENGTH = 500
 /** As long as `import`, whose place it takes, so that the source maps stay right. */
@@ -90,33 +104,78 @@ function keepAscii(file) {
   writeFileSync(file, readFileSync(file, 'utf8').replace(/[\u0080-\uffff]/g, escaped))
 }
 
-/** The command line as a script, not a module: of those V8 keeps compiled code (deploy/bin/cli.cjs). */
+/** Returns the files that went into the command line. */
 async function bundleCli() {
-  const script = { ...COMMON, format: 'cjs', supported: { 'dynamic-import': false } }
-  const main = await build({
-    ...script,
-    entryPoints: ['dist/src/cli/main.js'],
-    outfile: 'bundle/src/cli/main.cjs',
-    external: ['koffi'],
-    banner: { js: `/*${NO_HASH}*/(function(exports,require,module){` },
-    footer: { js: '})' },
-    plugins: [
-      { name: 'apart', setup: keepApart },
-      { name: 'release', setup: nameReleaseSite },
-    ],
+  const { metafile } = await build({
+    ...COMMON,
+    entryPoints: [CLI_MAIN],
+    external: ['koffi', ...APART],
+    sourcemap: false,
+    write: false,
   })
-  // V8 knows the text that its code belongs to by the length only.
-  const file = join(root, 'bundle/src/cli/main.cjs')
-  const text = readFileSync(file, 'utf8')
-  writeFileSync(file, text.replace(NO_HASH, createHash('sha256').update(text).digest('hex').slice(0, NO_HASH.length)))
-  const apart = APART.map(name =>
-    build({
-      ...script,
-      stdin: { contents: `module.exports = require('${name}')`, resolveDir: root },
-      outfile: `bundle/src/cli/${name}.cjs`,
-    }),
+  const partOf = assignParts(metafile.inputs)
+  const shared = new Set(
+    [...partOf].flatMap(([file, part]) =>
+      metafile.inputs[file].imports.map(({ path }) => path).filter(path => partOf.get(path) !== part),
+    ),
   )
-  return [main, ...(await Promise.all(apart))].flatMap(({ metafile }) => Object.keys(metafile.inputs))
+  const parts = Object.keys(CLI_PARTS).map(part => {
+    const lines = [...shared]
+      .filter(file => partOf.get(file) === part)
+      .map((file, at) => `let m${at}; exports['${file}'] = () => m${at} ??= require('./${file}')`)
+    if (part === 'main') lines.push(`require('./${CLI_MAIN}')`)
+    return bundleScript(part, lines.join('\n'), [
+      { name: 'apart', setup: keepApart },
+      { name: 'parts', setup: useOtherParts(part, partOf) },
+      { name: 'release', setup: nameReleaseSite },
+    ])
+  })
+  const apart = APART.map(name => bundleScript(name, `module.exports = require('${name}')`, []))
+  return (await Promise.all([...parts, ...apart])).flat()
+}
+
+/** The part of each of our modules. A package goes into every part that uses it. */
+function assignParts(inputs) {
+  const partOf = new Map()
+  const add = (file, part) => {
+    if (partOf.has(file) || !file.startsWith('dist/')) return
+    partOf.set(file, part)
+    for (const { path, kind } of inputs[file].imports) if (kind !== 'dynamic-import') add(path, part)
+  }
+  for (const [part, pattern] of Object.entries(CLI_PARTS))
+    for (const file of Object.keys(inputs)) if (pattern.test(file)) add(file, part)
+  return partOf
+}
+
+/** Imports a module of another part as `./PART.cjs#MODULE`, so that no module exists twice. */
+const useOtherParts = (part, partOf) => context =>
+  context.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => {
+    const file = relative(root, resolve(resolveDir, path)).replaceAll(sep, '/')
+    const home = partOf.get(file) ?? part
+    return home === part ? undefined : { path: `./${home}.cjs#${file}`, external: true }
+  })
+
+/** A part of the command line as a script, not a module: of those V8 keeps compiled code (deploy/bin/cli.cjs). */
+async function bundleScript(name, contents, plugins) {
+  const outfile = join(root, `bundle/src/cli/${name}.cjs`)
+  const { metafile } = await build({
+    ...COMMON,
+    format: 'cjs',
+    supported: { 'dynamic-import': false },
+    stdin: { contents, resolveDir: root },
+    outfile,
+    external: ['koffi'],
+    banner: { js: `/*${NO_HASH}*/(function(exports,require,module){${name in CLI_PARTS ? '"use strict";' : ''}` },
+    footer: { js: '})' },
+    plugins,
+  })
+  keepAscii(outfile)
+  // V8 knows the text that its code belongs to by the length only.
+  const text = readFileSync(outfile, 'utf8')
+  if (name === 'main' && text.length > MAIN_BYTES_MAX) throw new Error(`${outfile} is too large: import more on demand`)
+  const hash = createHash('sha256').update(text).digest('hex')
+  writeFileSync(outfile, text.replace(NO_HASH, hash.slice(0, NO_HASH.length)))
+  return Object.keys(metafile.inputs)
 }
 
 function keepApart(context) {

@@ -6,11 +6,11 @@ import {
   fsync,
   fsyncSync,
   openSync,
+  promises,
   renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
@@ -101,9 +101,9 @@ export async function replaceFileFrom(
   try {
     await pipeline(source, createWriteStream(tempPath, { fd, flush: sync }), { signal })
     await check?.(tempPath)
-    await rename(tempPath, path)
+    await promises.rename(tempPath, path)
   } catch (error) {
-    await rm(tempPath, { force: true }).catch(() => undefined)
+    await promises.rm(tempPath, { force: true }).catch(() => undefined)
     throw error
   }
   if (sync) await syncDirectory(dirname(path))
