@@ -85,6 +85,20 @@ test('a burst of connections waits while the server is busy', async () =>
     assert.equal(results.filter(({ status }) => status === 'fulfilled').length, count)
   }))
 
+test('pipelined requests are all cancelled when their client leaves', { timeout: 30_000 }, async () => {
+  const cancelled: Promise<unknown>[] = []
+  await using server = newServer(undefined, [
+    route('GET', '/waits', async ({ signal }) => {
+      if (cancelled.push(once(signal, 'abort')) === 2) client.destroy()
+      return json(await Promise.all(cancelled))
+    }),
+  ])
+  const client = connect(await server.listen('tcp://127.0.0.1:0'), '127.0.0.1')
+  client.write('GET /waits HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(2))
+  await once(client, 'close')
+  assert.equal((await Promise.all(cancelled)).length, 2)
+})
+
 test('listening on the path of a plain file fails and keeps the file', async () =>
   inFolder(async folder => {
     const path = join(folder, 'file')

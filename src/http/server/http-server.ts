@@ -226,10 +226,16 @@ export class HttpServer implements AsyncDisposable {
     this.#aborts.add(gone)
     response.on('error', () => response.destroy())
     incoming.on('error', () => response.destroy())
-    response.on('close', () => {
+    const onClose = (): void => {
       this.#aborts.delete(gone)
       gone.abort(this.#clientGone)
-    })
+    }
+    response.on('close', onClose)
+    // A pipelined response emits no `close` while it waits for its turn on the socket.
+    if (response.socket === null) {
+      incoming.socket.once('close', onClose)
+      response.once('socket', (socket: Socket) => socket.off('close', onClose))
+    }
     const exchange: Exchange = { incoming, response, gone, lendable }
     // Omits the query, which may have build passwords.
     const asked = { method: incoming.method, url: splitUrl(incoming.url ?? '/')[0] }
