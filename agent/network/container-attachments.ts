@@ -49,8 +49,8 @@ export interface ContainerState {
   readonly netns: string
   /** nftables rules of the resolver; undefined if there are none. */
   readonly resolver: string | undefined
-  /** nftables rules of the ingress network; undefined if there are none. */
-  readonly replies: string | undefined
+  /** nftables rules of the ingress network; undefined if there are none. Built on demand: they list every node. */
+  readonly replies: () => string | undefined
   readonly names: LocalNames
 }
 
@@ -114,7 +114,7 @@ export class ContainerAttachments implements AsyncDisposable {
     return {
       netns: record.netnsPath,
       resolver: this.#resolvers.rules(record),
-      replies: this.#replies.rules(record),
+      replies: () => this.#replies.rules(record),
       names: this.#resolvers.names(containerId),
     }
   }

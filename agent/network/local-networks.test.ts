@@ -15,6 +15,7 @@ import type { NetworkedContainer } from './container-networks.ts'
 import { createLocalNetworks, type LocalNetworksOptions } from './create-local-networks.ts'
 import type { LocalNetworks } from './local-networks.ts'
 import { networkRefs } from './overlay/attachable-endpoints.ts'
+import { ClientReplies } from './overlay/client-replies.ts'
 
 let folder: string
 let kernel: FakeNetworkKernel
@@ -218,6 +219,27 @@ function useRealSockets(): void {
   const real = createLinuxNetworkKernel().sockets
   kernel.sockets.bind = (_, protocol, address, port) => real.bind(undefined, protocol, address, port)
 }
+
+test("an examination builds each container's reply rules once, and shares one reading of the sandbox", async t => {
+  useRealSockets()
+  await using networks = await start()
+  await networks.applyOverlay({ ...overlay('one', 'mesh'), ingress: true })
+  for (const at of [2, 3, 4, 5, 6])
+    await networks.attach(
+      container(`c${at}`, { mode: 'mesh', endpoints: { mesh: { IPAMConfig: { IPv4Address: `10.0.1.${at}` } } } }),
+    )
+  const [lists, replies] = [t.mock.method(kernel.links, 'list'), t.mock.method(ClientReplies.prototype, 'rules')]
+  const cutOff = async (): Promise<unknown> => {
+    const { Faults } = await networks.examine({ Networks: [{ ID: 'one' }] }, t.signal)
+    return Faults.filter(({ Code }) => Code === 'task-cut-off').flatMap(({ Explains }) => Explains)
+  }
+  assert.deepEqual(await cutOff(), [])
+  const sandboxReads = lists.mock.calls.filter(({ arguments: [netns] }) => netns?.endsWith('ov-one'))
+  // The sandbox's own check reads it too.
+  assert.deepEqual([replies.mock.callCount(), sandboxReads.length], [5, 2])
+  await kernel.links.remove(join(folder, 'run', 'netns', container('c4').id), 'eth0')
+  assert.deepEqual(await cutOff(), ['10.0.1.4'])
+})
 
 test("an earlier cluster's overlay gives way to one with its VXLAN id, no other does", async () => {
   useRealSockets()

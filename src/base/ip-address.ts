@@ -51,7 +51,8 @@ export function ipBytes(text: string): Buffer {
 
 /** Formats 4 or 16 bytes in network byte order. */
 export function ipOfBytes(bytes: Uint8Array): string {
-  return formatIp({ family: bytes.length === 4 ? 4 : 6, value: BigInt(`0x${Buffer.from(bytes).toString('hex')}`) })
+  if (bytes.length === 4) return bytes.join('.')
+  return formatIp({ family: 6, value: BigInt(`0x${Buffer.from(bytes).toString('hex')}`) })
 }
 
 /** @throws `invalid-subnet` (invalid-argument) */

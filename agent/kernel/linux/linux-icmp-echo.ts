@@ -99,7 +99,8 @@ function echoRequest(ipVersion: Family, { id, sequence }: Pick<Echo, 'id' | 'seq
   packet.writeUInt8(FAMILIES[ipVersion].request, 0)
   packet.writeUInt16BE(id, 4)
   packet.writeUInt16BE(sequence, 6)
-  if (ipVersion === 4) packet.writeUInt16BE(checksum(packet), 2)
+  // The payload is all zeros, which add nothing to the checksum.
+  if (ipVersion === 4) packet.writeUInt16BE(checksum(packet.subarray(0, ICMP_HEADER_BYTES)), 2)
   return packet
 }
 

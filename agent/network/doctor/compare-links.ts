@@ -1,6 +1,5 @@
-import type { LinkInfo, LinkOperation, NeighbourInfo } from '../../kernel/links.ts'
+import type { LinkInfo, LinkOperation, Links, NeighbourInfo } from '../../kernel/links.ts'
 import type { NetnsPath } from '../../kernel/netns.ts'
-import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 
 /** Links, addresses and forwarding entries of one network namespace. */
 export interface LinkState {
@@ -9,12 +8,31 @@ export interface LinkState {
   readonly neighbours: readonly NeighbourInfo[]
 }
 
+export type LinkReader = Pick<Links, 'list' | 'addresses' | 'neighbours'>
+
+/** A reader that asks the kernel once for each namespace. All containers of a network have a link in its sandbox. */
+export function cachedLinks(links: LinkReader): LinkReader {
+  const cached = <T>(read: (netns: NetnsPath) => T): typeof read => {
+    const known = new Map<NetnsPath, T>()
+    return netns => {
+      const value = known.get(netns) ?? read(netns)
+      known.set(netns, value)
+      return value
+    }
+  }
+  return {
+    list: cached(netns => links.list(netns)),
+    addresses: cached(netns => links.addresses(netns)),
+    neighbours: cached(netns => links.neighbours(netns)),
+  }
+}
+
 /**
  * Finds the link operations whose results are missing from a namespace. Neighbour entries are read only if needed,
  * since an overlay's namespace has some for every task.
  */
 export function linkDifferences(
-  { links }: Pick<NetworkKernel, 'links'>,
+  links: LinkReader,
   netns: NetnsPath,
   operations: readonly LinkOperation[],
 ): readonly LinkDifference[] {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
+import { FakeNetworkKernel } from '../../kernel/fake-network-kernel.ts'
 import type { LinkInfo, LinkOperation } from '../../kernel/links.ts'
 import { changeLinks, overlayLinks } from '../overlay/overlay-links.ts'
 import { compareLinks, type LinkState } from './compare-links.ts'
-import { compareRules } from './kernel-rules.ts'
+import { compareRules, KernelRules } from './kernel-rules.ts'
 import { linkFaults, staleServices, ruleFaults } from './overlay-faults.ts'
 
 const TABLE: OverlayTable = {
@@ -150,4 +151,17 @@ test('a service is outdated if the managers have other backends, in any order', 
   const known = { ID: 's1', Name: 'web', VirtualIP: '10.0.1.2', Backends: ['10.0.1.3'] }
   assert.deepEqual(staleServices(TABLE, [known]), [])
   assert.deepEqual(staleServices(TABLE, [{ ...known, Backends: ['10.0.1.4', '10.0.1.3'] }]), ['web'])
+})
+
+test('expected rules are loaded only if the kernel lists something else', async t => {
+  const kernel = new FakeNetworkKernel()
+  const listing = (policy: string): string => `table ip t {\n\tchain c {\n\t\tpolicy ${policy};\n\t}\n}\n`
+  const written = 'table ip t {\n  chain c {\n    policy accept\n  }\n}\n'
+  const runs = t.mock.method(kernel.nft, 'run', async (netns?: string) =>
+    listing(netns === '/changed' ? 'drop' : 'accept'),
+  )
+  using rules = new KernelRules(kernel, '/scratch')
+  assert.deepEqual(await rules.allDifferences('/intact', written), [])
+  assert.equal(runs.mock.callCount(), 1)
+  assert.equal((await rules.allDifferences('/changed', written))[0]?.part, 'chain c')
 })

@@ -7,7 +7,7 @@ import type { NetworkedContainer } from '../container-networks.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
 import type { EndpointRecord } from '../network-records.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
-import { linkDifferences } from './compare-links.ts'
+import { linkDifferences, type LinkReader } from './compare-links.ts'
 import type { KernelRules } from './kernel-rules.ts'
 import { linkFaults, RESTART_REMEDY, ruleFaults } from './overlay-faults.ts'
 
@@ -20,16 +20,17 @@ export async function containerFaults(
     readonly endpoint: EndpointRecord
     readonly state: ContainerState
     readonly rules: KernelRules
+    readonly links: LinkReader
   },
 ): Promise<readonly NetworkFault[]> {
-  const { network, container, endpoint, state, rules } = subject
+  const { network, container, endpoint, state, rules, links } = subject
   // `resolver` and `replies` are the container's expected nftables rules, for DNS and for routing mesh replies.
   const { netns, resolver, replies } = state
   if (!kernel.netns.exists(netns)) return []
   const Network = network.table.name
   // The link operations that connect the container: `here` in the network's namespace, `inside` in the container's.
   const { here, inside } = network.plugged(netns, endpoint)
-  const differences = [...linkDifferences(kernel, network.sandboxPath, here), ...linkDifferences(kernel, netns, inside)]
+  const differences = [...linkDifferences(links, network.sandboxPath, here), ...linkDifferences(links, netns, inside)]
   const [firstDifference] = differences
   const faults: NetworkFault[] = []
   if (firstDifference !== undefined)
@@ -45,7 +46,7 @@ export async function containerFaults(
     })
   const isChanged = async (wanted: string | undefined): Promise<boolean> =>
     wanted !== undefined && (await rules.allDifferences(netns, wanted)).length > 0
-  if (network.table.ingress && (await isChanged(replies)))
+  if (network.table.ingress && (await isChanged(replies())))
     faults.push({
       Code: 'container-rules',
       Network,
@@ -143,7 +144,7 @@ export async function sandboxFaults(
         'virtual IPs and published ports do not work',
       Remedy: RESTART_REMEDY,
     })),
-    ...linkFaults(table, linkDifferences(kernel, sandboxPath, state.links)),
+    ...linkFaults(table, linkDifferences(kernel.links, sandboxPath, state.links)),
     ...ruleFaults(table, changed),
   ]
 }

@@ -20,13 +20,16 @@ export class KernelRules implements Disposable {
 
   /** @param table such as "ip shoal" @param rules commands that create or replace the table */
   async differences(netns: NetnsPath, table: string, rules: string): Promise<readonly RuleDifference[]> {
+    const found = await this.#list(netns, table)
+    // Loading waits for the kernel. Skip it for rules that are listed as written, such as each container's for DNS.
+    if (withoutLayout(found) === withoutLayout(rules)) return []
     const key = `${table}\n${rules}`
     let wanted = this.#listings.get(key)
     if (wanted === undefined) {
       await this.#kernel.nft.run(this.#scratch, `flush ruleset\n${rules}`)
       this.#listings.set(key, (wanted = await this.#list(this.#scratch, table)))
     }
-    return compareRules(wanted, await this.#list(netns, table))
+    return compareRules(wanted, found)
   }
 
   /** Differences in all tables that the rules create. */
@@ -65,6 +68,10 @@ export function compareRules(wanted: string, found: string): readonly RuleDiffer
   return [...new Set([...before.keys(), ...after.keys()])]
     .map(part => ({ part, wanted: before.get(part) ?? '', found: after.get(part) ?? '' }))
     .filter(difference => difference.wanted !== difference.found)
+}
+
+function withoutLayout(rules: string): string {
+  return rules.replaceAll(/^\s+|;$/gm, '')
 }
 
 function parseListing(listing: string): ReadonlyMap<string, string> {

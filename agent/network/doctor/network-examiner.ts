@@ -18,6 +18,7 @@ import type { ContainerAttachments } from '../container-attachments.ts'
 import { vxlanPortOf } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import type { Overlays } from '../overlay/overlays.ts'
+import { cachedLinks, type LinkReader } from './compare-links.ts'
 import { containerFaults, hostFaults, sandboxFaults } from './kernel-faults.ts'
 import { findDrops } from './find-drops.ts'
 import { KernelRules } from './kernel-rules.ts'
@@ -125,21 +126,22 @@ export class NetworkExaminer {
     const { kernel, firewall, attachments, overlays, netnsFolder } = this.#deps
     using rules = new KernelRules(kernel, join(netnsFolder, `examined-${this.#examinations++}`))
     const faults = [...(await withLock(() => hostFaults(kernel, firewall, rules)))]
+    const cached = cachedLinks(kernel.links)
     for (const { network, containers } of networks) {
       const networkExists = (): boolean => overlays.get(network.id) === network
       faults.push(...(await withLock(async () => (networkExists() ? sandboxFaults(kernel, network, rules) : []))))
       for (const id of containers) {
-        const check = async (): Promise<readonly NetworkFault[]> => {
+        const check = async (links: LinkReader): Promise<readonly NetworkFault[]> => {
           const member = attachments.members(network.id).find(({ container }) => container.id === id)
           const state = attachments.state(id)
           if (member === undefined || state === undefined || !networkExists()) return []
-          const found = await containerFaults(kernel, { ...member, network, state, rules })
+          const found = await containerFaults(kernel, { ...member, network, state, rules, links })
           // A stopping container does not take the lock, so it may be gone by now.
           return attachments.state(id) === undefined ? [] : found
         }
         // Take the lock only to confirm a fault: on a busy node that means waiting for container starts and table
         // updates.
-        if ((await check()).length > 0) faults.push(...(await withLock(check)))
+        if ((await check(cached)).length > 0) faults.push(...(await withLock(() => check(kernel.links))))
       }
     }
     return faults

@@ -31,9 +31,8 @@ export async function networkPaths(
   const nodes = Nodes?.filter(address => hosts.has(address)) ?? [...hosts.keys()].slice(0, CHOSEN_MAX)
   // On a network with isolated services this host may not connect to containers.
   const mayProbeTasks = isolationOf(table) === undefined
-  const tasks = Tasks.filter(
-    address => mayProbeTasks && table.endpoints.some(endpoint => addressesIn(endpoint)[0] === address),
-  )
+  const endpoints = new Set(table.endpoints.map(endpoint => addressesIn(endpoint)[0]))
+  const tasks = Tasks.filter(address => mayProbeTasks && endpoints.has(address))
   const wrongChecksumsBefore = kernel.netns.wrongChecksums(netns)
   const { lost, heard } = await probePaths(
     deps,

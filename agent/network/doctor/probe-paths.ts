@@ -41,16 +41,21 @@ export async function probePaths(
   const { addresses, fullBytes } = options
   const id = randomInt(random, 0x10000)
   const answered = new Set<string>()
+  const awaited = new Set(addresses.flatMap(address => [`${address} ${SMALL_BYTES}`, `${address} ${fullBytes}`]))
   const heard = new Set<string>()
   let changed = (): void => {}
   using socket = kernel.echoes.open(netns, echo => {
-    if (echo.isAnswer && echo.id === id) answered.add(`${echo.from} ${echo.sequence}`)
+    if (echo.isAnswer && echo.id === id) {
+      const probe = `${echo.from} ${echo.sequence}`
+      answered.add(probe)
+      awaited.delete(probe)
+    }
     if (!echo.isAnswer) heard.add(echo.from)
     changed()
   })
   const unanswered = (bytes: number): readonly string[] =>
     addresses.filter(address => !answered.has(`${address} ${bytes}`))
-  const isDone = (): boolean => unanswered(SMALL_BYTES).length === 0 && unanswered(fullBytes).length === 0
+  const isDone = (): boolean => awaited.size === 0
   const wait = async (ms: number): Promise<void> => {
     const endMs = clock.monotonicMs() + ms
     while (!isDone() && clock.monotonicMs() < endMs) {

@@ -207,13 +207,11 @@ function opposite(operation: LinkOperation): LinkOperation {
 
 function hostElements(verb: 'add' | 'delete', paths: ReplyPaths, hosts: readonly string[]): string {
   const { macs } = paths
-  const keyOf = (host: string): string => macs.get(host) ?? macOf(host)
-  const element = (map: string, valueOf: (host: string) => string): string =>
+  const entries = hosts.map(host => ({ mac: macs.get(host) ?? macOf(host), number: numberOf(paths, host) }))
+  const element = (map: string, base: number): string =>
     `${verb} element ${tableOf(paths)} ${map} { ` +
-    `${hosts.map(host => `${keyOf(host)}${verb === 'add' ? ` : ${valueOf(host)}` : ''}`).join(', ')} }\n`
-  return hosts.length === 0
-    ? ''
-    : element('zones', host => String(numberOf(paths, host))) + element('marks', host => String(markOf(paths, host)))
+    `${entries.map(({ mac, number }) => (verb === 'add' ? `${mac} : ${base + number}` : mac)).join(', ')} }\n`
+  return hosts.length === 0 ? '' : element('zones', 0) + element('marks', MARK_BASE)
 }
 
 function without(list: readonly string[], taken: readonly string[]): readonly string[] {

@@ -162,6 +162,7 @@ function cutOffTasks(network: ExaminedPaths): readonly NetworkFinding[] {
   const isLost = (by: ExaminedNode, address: string): boolean =>
     lostBy(network, by, 'all').some(({ Address }) => Address === address)
   return network.nodes.flatMap(node => {
+    if (lostBy(network, node, 'all').length === 0) return []
     const lost = network.tasks.filter(({ nodeId, address }) => {
       const owner = network.nodes.find(({ id }) => id === nodeId)
       return (
