@@ -207,6 +207,16 @@ test('a manager that shuts down transfers the leadership first, if there is anot
   assert.equal(world.manager('m1').status().leader, false)
 })
 
+test("a follower forwards the leader's list without decoding it", async t => {
+  await using world = await World.found()
+  await world.join('m2')
+  await world.untilVoters(2)
+  const decoded = t.mock.method(CONTROL_RPC.list, 'decodeResponse')
+  const { objects } = await world.local('m2').unary(CONTROL_RPC.list, { kind: 'node', filters: {} })
+  assert.equal(objects.length, 2)
+  assert.equal(decoded.mock.callCount(), 1, 'only the caller decodes')
+})
+
 test('a node that looks for the next leader is disconnected, and keeps its tasks until it is down', async () => {
   await using world = await World.found()
   await world.join('m2')

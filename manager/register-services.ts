@@ -1,3 +1,4 @@
+import { LIST_UNREAD } from '../src/api/codec/decode-objects.ts'
 import { PUBLISH_LOGS_UNREAD, SUBSCRIBE_LOGS_UNREAD } from '../src/api/codec/log-batch.ts'
 import { repeatedHandler } from '../src/api/calls/repeated-call.ts'
 import {
@@ -86,11 +87,12 @@ function registerControl(server: Server, services: ManagerServices, turn: Turn):
     CONTROL_RPC.get,
     unaryHandler(async (request, context) => ({ ...control.get(request), staleMs: staleMsOf(context) })),
   )
+  // The handler encodes the list itself, so that a follower forwards the leader's bytes without decoding them.
   server.handle(
-    CONTROL_RPC.list,
+    LIST_UNREAD,
     unaryHandler(async (request, context) => {
       await turn()
-      return { ...control.list(request), staleMs: staleMsOf(context) }
+      return CONTROL_RPC.list.encodeResponse({ ...control.list(request), staleMs: staleMsOf(context) })
     }),
   )
   server.handle(
