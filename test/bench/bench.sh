@@ -35,6 +35,7 @@ bash deploy/setup/install.sh peer
 # A run that is interrupted leaves nothing either.
 labs='shoalbench shoalbench3 shoalmany shoalspread shoalspreaddk shoalbalance shoalhttpbench shoalfollowb'
 labs+=' shoalcipher shoalrenew shoalbuilds shoalbenchlogs shoaldeploy shoaldeploydk shoallayersb'
+labs+=' shoalhostsb shoalhostsbdk shoalcommands shoalcommandsdk'
 program=main
 if [ "${1:-}" = soak ] || [ "${1:-}" = idle ]; then
   labs=shoal$1

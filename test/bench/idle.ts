@@ -3,14 +3,14 @@
  * beside those of another checkout that is built. Both clusters run at once, with the HTTP ingress and a few tasks.
  * This one also has a channel, a heartbeat and the dashboard, which the other may not know.
  */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { certificatePair } from '../support/certificate-pair.ts'
 import { listener, WebReceiver } from '../support/channel-servers.ts'
 import { shoalOk } from '../support/dashboard-lab.ts'
 import { Lab, run } from '../support/lab.ts'
-import { quantile } from './measure.ts'
+import { processorMs, quantile } from './measure.ts'
 
 const [checkout, seconds = '180'] = process.argv.slice(2)
 if (checkout === undefined) throw new Error('give the folder of another checkout that is built')
@@ -41,12 +41,6 @@ async function formCluster(lab: Lab, [manager, worker]: readonly [number, number
 /** Anonymous memory: the pages of programs are shared, and count by chance for one process or another. */
 function memoryMiB(pid: number): number {
   return Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024
-}
-
-function processorMs(pid: number): number {
-  const nanoseconds = (thread: string): number =>
-    parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'))
-  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanoseconds(thread), 0) / 1e6
 }
 
 async function measure(pid: number): Promise<readonly [mebibytes: number, percent: number]> {

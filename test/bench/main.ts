@@ -9,6 +9,7 @@ import { Lab } from '../support/lab.ts'
 import { Api } from './api.ts'
 import { balance } from './balance.ts'
 import { BUILDS, builds } from './builds.ts'
+import { files, pulls, smallCommands } from './commands.ts'
 import { controlPlane, failovers } from './control-plane.ts'
 import { dataPath } from './data-path.ts'
 import { deploy } from './deploy.ts'
@@ -20,6 +21,7 @@ import { updates } from './machines/updates.ts'
 import { http } from './http.ts'
 import { httpScale } from './http-scale.ts'
 import { logSearch } from './log-search.ts'
+import { manyHosts } from './many-hosts.ts'
 import { many } from './many.ts'
 import { network } from './network.ts'
 import type { Row } from './measure.ts'
@@ -51,6 +53,10 @@ const FOLLOW = 'follow'
 const VOLUMES = 'volumes'
 const SHARED_LAYERS = 'shared-layers'
 const LOG_SEARCH = 'log-search'
+const HOSTS = 'hosts'
+const PULL = 'pull'
+const FILES = 'files'
+const COMMANDS = 'commands'
 /** On whole machines, beside a Docker Swarm on others. */
 const ENCRYPTION = 'encryption'
 const UPDATES = 'updates'
@@ -67,6 +73,10 @@ const { values } = parseArgs({
     replicas: { type: 'string', default: '30' },
     services: { type: 'string', default: '1000' },
     hosts: { type: 'string', default: '20' },
+    /** For `hosts`: the same on a Docker Swarm afterwards. */
+    swarm: { type: 'boolean', default: false },
+    /** For `pull`, `files` and `commands`: a factor for the amount of data and the number of objects. */
+    size: { type: 'string', default: '1' },
     json: { type: 'string' },
   },
 })
@@ -86,6 +96,10 @@ const names = [
   VOLUMES,
   SHARED_LAYERS,
   LOG_SEARCH,
+  HOSTS,
+  PULL,
+  FILES,
+  COMMANDS,
   ENCRYPTION,
   UPDATES,
   ...BUILDS,
@@ -155,6 +169,10 @@ const lines = [
   ...(chosen.includes(VOLUMES) ? await volumes(sizes.rounds) : []),
   ...(chosen.includes(SHARED_LAYERS) ? await sharedLayers(Number(values.hosts)) : []),
   ...(chosen.includes(LOG_SEARCH) ? await logSearch(sizes.rounds) : []),
+  ...(chosen.includes(HOSTS) ? await manyHosts(Number(values.hosts), values.swarm) : []),
+  ...(chosen.includes(PULL) ? await pulls(sizes.rounds, Number(values.size)) : []),
+  ...(chosen.includes(FILES) ? await files(sizes.rounds, Number(values.size)) : []),
+  ...(chosen.includes(COMMANDS) ? await smallCommands(sizes.rounds, Number(values.size)) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),
   ...(chosen.includes(UPDATES) ? await updates(sizes.rounds) : []),
 ]

@@ -47,6 +47,13 @@ export function memoryMiB(pattern: RegExp): number {
   return kib / 1024
 }
 
+/** Processor time of a process's threads so far. */
+export function processorMs(pid: number): number {
+  const nanoseconds = (thread: string): number =>
+    parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'))
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanoseconds(thread), 0) / 1e6
+}
+
 /** Of values that were measured next to each other, the median of their ratios. */
 export function medianRatio(of: readonly number[], to: readonly number[]): number {
   return quantile(

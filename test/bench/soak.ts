@@ -1,7 +1,8 @@
 /**
  * `npm run bench -- soak [MINUTES]`: three managers with data roots of 300 MB live under steady churn for an hour.
  * Prints a line for each minute and host, and at the end how each column has grown. Fails if a disk got nearly full, a
- * request or command failed, or the last rollback, for which the registry is down.
+ * request or command failed, or the last rollback, for which the registry is down. A trailing `--light` leaves out the
+ * flood of logs and the new image of each deployment.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AppRegistry } from '../support/app-registry.ts'
@@ -25,7 +26,7 @@ await Promise.all(HOSTS.map(host => lab.start(host, ...AppRegistry.flags(REGISTR
 await lab.importBusybox(HOSTS)
 await lab.form(HOSTS.length, HOSTS.length)
 await using registry = await AppRegistry.start(lab, REGISTRY_HOST)
-await using churn = await Churn.start(lab, registry)
+await using churn = await Churn.start(lab, registry, process.argv[3] === '--light')
 
 let fullest = 0
 const watch = setInterval(() => (fullest = Math.max(fullest, ...disks.map(({ use }) => use.percent))), 500).unref()

@@ -19,19 +19,21 @@ export class Churn implements AsyncDisposable {
   readonly failures: string[] = []
   readonly #lab: Lab
   readonly #registry: AppRegistry
+  readonly #isLight: boolean
   readonly #answers = new Map<string, number>()
   #requests: Promise<void> = Promise.resolve()
   #isEnding = false
   #round = 0
 
-  private constructor(lab: Lab, registry: AppRegistry) {
+  private constructor(lab: Lab, registry: AppRegistry, isLight: boolean) {
     this.#lab = lab
     this.#registry = registry
+    this.#isLight = isLight
   }
 
   /** Resolves when the first version is served. */
-  static async start(lab: Lab, registry: AppRegistry): Promise<Churn> {
-    const churn = new Churn(lab, registry)
+  static async start(lab: Lab, registry: AppRegistry, isLight: boolean): Promise<Churn> {
+    const churn = new Churn(lab, registry, isLight)
     await churn.#shoal('swarm', 'update', '--http-ingress=true')
     await churn.#deploy(0)
     churn.#requests = churn.#request()
@@ -73,8 +75,8 @@ export class Churn implements AsyncDisposable {
 
   async #deploy(round: number): Promise<void> {
     const file = join(this.#lab.folder, 'stack.yaml')
-    writeFileSync(file, stackFile(await this.#registry.publish(`v${round}`, IMAGE_BYTES)))
-    writeFileSync(join(this.#lab.folder, 'key'), `key ${round}`)
+    writeFileSync(file, stackFile(this.#isLight ? undefined : await this.#registry.publish(`v${round}`, IMAGE_BYTES)))
+    writeFileSync(join(this.#lab.folder, 'key'), `v${round}\n`)
     await this.#shoal('stack', 'deploy', '-q', '--detach', '--resolve-image', 'never', '-c', file, 'shop')
     await this.#untilServed(round)
   }

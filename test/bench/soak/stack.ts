@@ -1,12 +1,16 @@
 export const HOST_NAME = 'app.example.test'
 
-/** A web service of that image, a crash loop, a schedule, a copied volume and a flood of logs. */
-export function stackFile(webImage: string): string {
+/**
+ * A web service of that image, a crash loop, a schedule, a copied volume and a flood of logs.
+ * @param webImage undefined for the light stack, which serves its secret and has no flood
+ */
+export function stackFile(webImage: string | undefined): string {
+  const isLight = webImage === undefined
   const web = {
-    image: webImage,
+    image: webImage ?? 'busybox',
     init: true,
     command: 'httpd -f -v -p 80 -h /www',
-    secrets: ['key'],
+    secrets: [isLight ? { source: 'key', target: '/www/index.html' } : 'key'],
     healthcheck: { test: 'wget -qO- 127.0.0.1', interval: '5s', start_period: '10s', start_interval: '1s' },
     deploy: {
       // Each node has then pulled what a rollback needs.
@@ -27,7 +31,9 @@ export function stackFile(webImage: string): string {
       deploy: { labels: { 'shoal.volume.copies': '1', 'shoal.volume.every': '30s' } },
     },
     // Random lines, 60 MB a minute. Each exit leaves a log to be kept.
-    flood: busybox('for i in $$(seq 100); do head -c 500000 /dev/urandom | base64; sleep 1; done'),
+    flood: isLight
+      ? undefined
+      : busybox('for i in $$(seq 100); do head -c 500000 /dev/urandom | base64; sleep 1; done'),
   }
   return JSON.stringify({ services, volumes: { data: {} }, secrets: { key: { file: './key' } } })
 }
