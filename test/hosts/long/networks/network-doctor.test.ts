@@ -193,7 +193,6 @@ test('network doctor names wrong entries, rules, links, settings and clocks on n
     "bridge fdb del $(bridge fdb show dev vx0 | grep dst | head -n 1 | cut -d ' ' -f 1) dev vx0 self",
     sandbox,
   )
-  await plant(2, 'sysctl -qw net.ipv4.ip_forward=0')
   await plant(
     1,
     "nft 'add table ip own; add chain ip own out { type nat hook output priority -150; }; " +
@@ -206,7 +205,6 @@ test('network doctor names wrong entries, rules, links, settings and clocks on n
   const restart = /-> restart its daemon/
   await finds([
     ['tunnel-broken', 'h3', /tunnel to other nodes \(vx0\) is down -> restart its daemon/],
-    ['setting-off', 'h2', /does not forward packets.* -> sysctl -w net.ipv4.ip_forward=1/],
     ['rules-differ', 'h2', /connections to the service web go to 10\.0\.1\.99, where none of its tasks is -> restart/],
     ['rules-differ', 'h3', /the rules of the network are gone.* -> restart its daemon/],
     ['entries-differ', 'h1', /has the wrong neighbour entry 02:42:0a:00:01:fe\) -> restart/],
@@ -217,4 +215,12 @@ test('network doctor names wrong entries, rules, links, settings and clocks on n
   ])
   const { Findings } = await diagnose('ingress')
   assert.ok(Findings.every(({ Network }) => Network !== 'inner'))
+
+  // The daemon turns forwarding on again, and may do so before the doctor looks.
+  const off = await eventually('forwarding is found off', 4 * WAIT_MS, async () => {
+    await plant(2, 'sysctl -qw net.ipv4.ip_forward=0')
+    return (await diagnose()).Findings.find(({ Code }) => Code === 'setting-off')
+  })
+  assert.deepEqual(off.Nodes, ['h2'])
+  assert.match(`${off.Problem} -> ${off.Remedy}`, /does not forward packets.* -> sysctl -w net.ipv4.ip_forward=1/)
 })
