@@ -28,8 +28,8 @@ import { nameFaults } from './probe-names.ts'
 import { probePort } from './probe-ports.ts'
 
 const MANAGER_PORT = 2377
-/** Time for changes in the managers' tables to reach this node. */
-const PROPAGATION_MS = 3000
+/** Time for changes in the managers' tables to reach this node, where they may queue behind container starts. */
+const PROPAGATION_MS = 10_000
 const PROPAGATION_POLL_MS = 100
 /** Limit of containers whose DNS is tested, for each network. */
 const DNS_PROBES_MAX = 50
@@ -165,12 +165,11 @@ export class NetworkExaminer {
       intervalMs: PROPAGATION_POLL_MS,
       timeoutMs: PROPAGATION_MS,
     })
+    // The verdict is taken now: during the DNS probes, the table may pass through another outdated revision.
+    const stale = staleServiceNames()
     const sample = containers.slice(0, network.table.ingress ? 0 : DNS_PROBES_MAX)
     const dnsFaults = await Promise.all(sample.map(id => this.#nameFaults(network, id, withLock)))
-    return [
-      ...(staleServiceNames().length > 0 ? [tableFault(network.table, staleServiceNames())] : []),
-      ...dnsFaults.flat(),
-    ]
+    return [...(stale.length > 0 ? [tableFault(network.table, stale)] : []), ...dnsFaults.flat()]
   }
 
   /** Reports only DNS faults that persist on retry: containers and names may change during a query. */
