@@ -1,7 +1,8 @@
 /**
  * `npm run bench -- scale-raft [nodes] [services] [tasks of each] [--tls 1000] [--pool 10] [--minutes 30]
  * [--folder /var/tmp] [--profile FOLDER]`: three manager processes as the daemon starts them, and simulated nodes in
- * this one. Starts all tasks, then kills the leader, after `--minutes` even if tasks still start.
+ * this one. Starts all tasks, then kills the leader, after `--minutes` even if tasks still start. The summary has
+ * the managers' processor time a task for each tenth of the tasks, the leader's longest stalls, and the first write.
  *
  * `--tls` nodes, by default a fifth, have a gRPC connection with mutual TLS; the others share trunks. Each service has
  * its own overlay network and runs on a pool of `--pool` nodes, each of which gets all endpoints of that network.
@@ -55,6 +56,7 @@ const cluster = await ManagerCluster.start(folder, 3, { nodeArgs }).finally(() =
 const managers = cluster.pids.map((pid, i) => new WatchedManager(pid, cluster.socket(i)))
 const nodes: SimulatedNode[] = []
 const sessionEnds = new Map<string, number>()
+const summary: string[] = []
 let startMs = performance.now()
 
 function leader(): WatchedManager | undefined {
@@ -63,14 +65,19 @@ function leader(): WatchedManager | undefined {
 function until<T>(what: string, check: () => T | undefined | Promise<T | undefined>): Promise<T> {
   return eventually(what, WAIT_MAX_MS, async () => check(), POLL_MS)
 }
-async function untilLeader(what: string, holds: (look: Look) => boolean): Promise<void> {
-  await until(what, () => managers.find(({ look }) => look?.isLeader === true && holds(look)))
+function untilLeader(what: string, holds: (look: Look) => boolean): Promise<Look> {
+  return until(what, () => managers.find(({ look }) => look?.isLeader === true && holds(look))?.look)
 }
-function untilSettled(): Promise<void> {
+function untilSettled(): Promise<Look> {
   return untilLeader('all nodes are ready', look => look.readyNodes === nodes.length && nodes.every(n => n.isSettled))
 }
 function tell(text: string): void {
   console.log(`${((performance.now() - startMs) / 1_000).toFixed(1).padStart(6)} s  ${text}`)
+}
+
+function record(text: string): void {
+  tell(text)
+  summary.push(text)
 }
 
 function tellState(): void {
@@ -148,12 +155,28 @@ function createService(number: number, tasks: number, networkId: string): Promis
   return create({ service })
 }
 
+/** Waits until all tasks run, and records the cost of each tenth. That includes the work on tasks that still start. */
+async function recordCosts(isLate: () => boolean): Promise<void> {
+  const managersCpuMs = (): number => managers.reduce((sum, { cpuMs }) => sum + cpuMs, 0)
+  const first = { cpuMs: managersCpuMs(), running: 0 }
+  for (let tenth = 1, last = first; tenth <= 10 && !isLate(); tenth++) {
+    const goal = (tenth * serviceCount * replicas) / 10
+    if (last.running >= goal) continue
+    const { running, tasks } = await untilLeader(`${goal} tasks run`, look => look.running >= goal || isLate())
+    const cpuMs = managersCpuMs()
+    const [recent, overall] = [last, first].map(from => ((cpuMs - from.cpuMs) / (running - from.running)).toFixed(2))
+    record(`${running} tasks run, ${tasks - running} start: managers' cpu ${recent} ms a task, ${overall} ms overall`)
+    last = { cpuMs, running }
+  }
+}
+
 async function startTasks(): Promise<void> {
   const endMs = startMs + Number(values.minutes) * 60_000
   const isLate = (): boolean => performance.now() > endMs
+  const started = recordCosts(isLate)
   for (let number = 0; number < serviceCount && !isLate(); number++)
     await createService(number, replicas, await createNetwork(number))
-  await untilLeader('all tasks run', ({ running }) => running >= serviceCount * replicas || isLate())
+  await started
   tell(isLate() ? 'the time is over' : `all ${serviceCount * replicas} tasks run`)
 }
 
@@ -161,7 +184,7 @@ async function killLeader(): Promise<void> {
   const killed = await until('a manager leads', leader)
   killed.kill()
   const networkId = await createNetwork(serviceCount)
-  tell('the first write is acknowledged')
+  record(`the first write is acknowledged ${Math.round(performance.now() - startMs)} ms after the leader's death`)
   const runOneTask = async (): Promise<void> => {
     const id = await createService(serviceCount, 1, networkId)
     await until('its task runs', async () => (await leader()?.ask(PROBE_RPC.runs, id)) || undefined)
@@ -187,6 +210,9 @@ async function measure(name: string, work: () => Promise<void>): Promise<void> {
   await work()
   clearInterval(timer)
   tellState()
+  const stallMs = Math.max(...managers.map(({ leaderStallMs }) => leaderStallMs))
+  for (const manager of managers) manager.leaderStallMs = 0
+  record(`the leader's longest stall during the ${name}: ${Math.round(stallMs)} ms`)
   tell(`elections: ${term() - firstTerm}`)
   await profile((to, i) => resolve(to, `${name}-${i}.cpuprofile`))
 }
@@ -198,4 +224,5 @@ await until('all managers answer', () => managers.every(({ look }) => look) || u
 await measure('registration', registerNodes)
 await measure('start', startTasks)
 await measure('failover', killLeader)
+console.log(['summary', ...summary].join('\n  '))
 process.exit()

@@ -21,6 +21,8 @@ export class WatchedManager {
   readonly caller: RpcClient
   /** The newest; undefined once the process is killed. */
   look: Look | undefined
+  /** The longest stall that began or ended while it led. */
+  leaderStallMs = 0
   readonly #pid: number
   readonly #probe: RpcClient
   #isKilled = false
@@ -34,6 +36,11 @@ export class WatchedManager {
     this.caller = new CallStreamClient(createInsecureDialer(), address, new SystemClock())
   }
 
+  /** Processor time of all its threads. */
+  get cpuMs(): number {
+    return 1_000 * Number(cpuSeconds(`${this.#pid}`))
+  }
+
   ask<Req, Res>(method: RpcMethod<Req, Res>, request: Req): Promise<Res> {
     return this.#probe.unary(method, request, { timeoutMs: PROBE_TIMEOUT_MS })
   }
@@ -44,6 +51,7 @@ export class WatchedManager {
       for (; ; await sleep(LOOK_MS)) {
         const look = await this.ask(PROBE_RPC.look, null)
         if (this.#isKilled) return
+        if (look.isLeader || this.look?.isLeader) this.leaderStallMs = Math.max(this.leaderStallMs, look.stallMs)
         this.look = look
         this.#stallMs = Math.max(this.#stallMs, look.stallMs)
       }
