@@ -4,6 +4,8 @@ import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
+import { memoize } from '../../src/base/memoize.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 import { blobIdsOf, blobNameOf, type Blob, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
@@ -12,6 +14,8 @@ import { isSameContent } from './same-content.ts'
 export type RevisionContent = Pick<StackRevision, 'networks' | 'secrets' | 'configs' | 'services'>
 
 const BLOB_KINDS: readonly BlobKind[] = ['secret', 'config']
+
+const specsByName = memoize((specs: readonly ServiceSpec[]) => new Map(specs.map(spec => [nameOf({ spec }), spec])))
 
 /** The stack's present content in the store. */
 export function currentContent(view: StoreView, name: string): RevisionContent {
@@ -88,29 +92,35 @@ export function blobIdIn(revision: StackRevision, use: BlobUse): string | undefi
 }
 
 export function specIn({ services }: RevisionContent, name: string): ServiceSpec | undefined {
-  return services.find(spec => nameOf({ spec }) === name)
+  return specsByName(services).get(name)
 }
 
 /** Whether the revision gives the service the tasks that it has now, with the same data in its secrets and configs. */
 export function hasVersionOf(view: StoreView, revision: StackRevision, service: Service): boolean {
+  const specs = [specIn(revision, nameOf(service)), clientSpecOf(view, service)] as const
   return (
-    haveSameTasks(specIn(revision, nameOf(service)), clientSpecOf(view, service)) &&
+    (isSameData(...specs) || haveSameTasks(...specs)) &&
     blobsOf(view, service).every(use => (blobIdIn(revision, use) ?? use.id) === use.id)
   )
 }
 
 /** Whether the service is exactly as in the revision, including its replicas and labels. */
 export function hasSpecOf(view: StoreView, revision: StackRevision, service: Service): boolean {
-  const [revisionSpec, currentSpec] = [specIn(revision, nameOf(service)), clientSpecOf(view, service)].map(
-    spec => spec && plainServiceSpec(spec),
+  return (
+    isSameSpec(specIn(revision, nameOf(service)), clientSpecOf(view, service)) && hasVersionOf(view, revision, service)
   )
-  return isSameContent(revisionSpec, currentSpec) && hasVersionOf(view, revision, service)
+}
+
+/** Most specs of a stack are equal as they are, which is much cheaper to check than their plain forms. */
+function isSameSpec(a: ServiceSpec | undefined, b: ServiceSpec | undefined): boolean {
+  return isSameData(a, b) || isSameContent(a && plainServiceSpec(a), b && plainServiceSpec(b))
 }
 
 export function isSameRevision(...pair: readonly ReturnType<typeof contentInUse>[]): boolean {
   const [a, b] = pair.map(({ networks, secrets, configs, services, blobVersions }) => ({
     ...{ networks, secrets, configs, blobVersions },
-    services: services.map(spec => [plainServiceSpec(spec), serviceMode({ spec })]),
+    modes: services.map(spec => serviceMode({ spec })),
   }))
-  return isSameContent(a, b)
+  const [specs = [], others = []] = pair.map(({ services }) => services)
+  return isSameContent(a, b) && specs.every((spec, at) => isSameSpec(spec, others[at]))
 }

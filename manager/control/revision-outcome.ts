@@ -35,11 +35,12 @@ export function judgeRevision(
   hasPassed: (service: Service) => boolean = () => false,
 ): Verdict {
   const { services } = stackObjects(view, name)
-  const removed = revision.awaited.find(each => !services.some(service => nameOf(service) === each))
+  const [names, awaitedNames] = [new Set(services.map(nameOf)), new Set(revision.awaited)]
+  const removed = revision.awaited.find(each => !names.has(each))
   if (removed !== undefined) return { state: 'superseded', reason: `the service ${removed} was removed` }
   // Also await services that a dependency's update has restarted since the revision began (`followedUntilMs`).
   const awaited = services.filter(
-    service => revision.awaited.includes(nameOf(service)) || (service.followedUntilMs ?? 0) > revision.createdAtMs,
+    service => awaitedNames.has(nameOf(service)) || (service.followedUntilMs ?? 0) > revision.createdAtMs,
   )
   const [failed] = awaited
     .filter(service => rolloutOf(service).state === 'failed')

@@ -300,3 +300,14 @@ test("another client's change becomes a revision after some seconds, and an empt
   await shop.pass(500)
   assert.equal(shop.states(), '')
 })
+
+test('while services keep changing, they are not compared with the revision', async t => {
+  const { world, deploy, update } = await createShop()
+  await deploy({ web: 'web:1', db: 'db:1' })
+  await update('web', old => ({ ...old, replicated: { replicas: 2 } }), 0)
+  const view = world.store.view()
+  const list = t.mock.method(view, 'list')
+  const decision = new StackReconciler({ store: world.store, createId: () => '' }).decide(view, 'shop', world.nowMs)
+  assert.ok(decision.wakeAtMs)
+  assert.equal(list.mock.calls.filter(call => call.arguments[0] === 'service').length, 1)
+})

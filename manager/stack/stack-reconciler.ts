@@ -60,16 +60,18 @@ export class StackReconciler implements Reconciler {
     const last = stack?.revisions.at(-1)
     const decision = stack && last && this.#advanceRevision(view, stack, last, nowMs)
     if (decision !== undefined) return decision
-    const changed = unrecordedChanges(view, name, 'ignore')
-    if (changed === undefined) return (stack && last && recovery(view, stack, last, nowMs)) ?? NOTHING
     const times = [
       ...services.map(({ rollout, meta }) => rollout?.startedAtMs ?? meta?.updatedAtMs ?? 0),
       ...[...secrets, ...configs].map(({ meta }) => meta?.updatedAtMs ?? 0),
       ...networks.map(({ meta }) => meta?.createdAtMs ?? 0),
     ]
     const settledMs = Math.max(...times) + SETTLE_MS
-    if (nowMs < settledMs) return { writes: [], wakeAtMs: settledMs }
-    return { writes: [], change: tx => recordExternalChanges(tx, name, 'ignore', nowMs) }
+    const settling = nowMs < settledMs ? { writes: [], wakeAtMs: settledMs } : undefined
+    // Comparing all services after the change of each would take quadratic time. Only a recovery cannot wait.
+    if (settling !== undefined && !mayRecover(last)) return settling
+    const changed = unrecordedChanges(view, name, 'ignore')
+    if (changed === undefined) return (stack && last && recovery(view, stack, last, nowMs)) ?? NOTHING
+    return settling ?? { writes: [], change: tx => recordExternalChanges(tx, name, 'ignore', nowMs) }
   }
 
   *keys(view: StoreView): Iterable<string> {
@@ -163,11 +165,14 @@ function adopt(view: StoreView, stack: Stack, last: StackRevision, nowMs: number
   }
 }
 
+function mayRecover(last: StackRevision | undefined): boolean {
+  return last?.outcome !== undefined && !['running', 'succeeded'].includes(last.outcome.state)
+}
+
 /** Adds a revision when a failed one's services start after all, as after a resume. The failed one stays failed. */
 function recovery(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
   const { id: name } = stack
-  if (last.outcome === undefined || ['running', 'succeeded'].includes(last.outcome.state) || !areStacksSupported(view))
-    return undefined
+  if (!mayRecover(last) || !areStacksSupported(view)) return undefined
   if (judgeRevision(view, name, last).state !== 'succeeded' || !isSameRevision(last, contentInUse(view, name)))
     return undefined
   const note = { ...OUTSIDE_CHANGE, file: last.file, commit: last.commit, awaited: last.awaited }
