@@ -1,16 +1,8 @@
-import type { NetworkAttachment, Node, Task } from '../../src/api/generated/objects.ts'
-import { stateOf, occupiesNode } from '../../src/api/swarm/task-state.ts'
-import { memoize } from '../../src/base/memoize.ts'
+import type { NetworkAttachment, Node } from '../../src/api/generated/objects.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { addressesOf, attachmentOf, type Allocation } from './allocation.ts'
 import { hasIpv6, isAddressed } from './network-roles.ts'
 import { fullNetwork } from './shortages.ts'
-
-/** Sorted ids of the networks that a node's tasks use. A view returns the same list until one of the tasks changes. */
-const usedNetworks = memoize((tasks: readonly Task[]): readonly string[] => {
-  const used = new Set<string>()
-  for (const task of tasks) if (occupiesNode(task)) for (const { networkId } of task.networks) used.add(networkId)
-  return [...used].sort()
-})
 
 /** Allocates each node's own address on its overlays: the ingress network, and the networks of its live tasks. */
 export function allocateNodes(allocation: Allocation, nowMs: number): void {
@@ -20,8 +12,9 @@ export function allocateNodes(allocation: Allocation, nowMs: number): void {
   for (const network of allocation.networks()) if (network !== ingress && isAddressed(network)) others.add(network.id)
   const unattached = new Map<string, Node>()
   for (const node of allocation.view.list('node')) {
-    const own = others.size === 0 ? [] : usedNetworks(allocation.view.tasksOfNode(node.id))
-    const wanted = everywhere.concat(own.filter(id => others.has(id)))
+    const wanted = [...everywhere]
+    for (const { networkId } of allocation.view.networksOfNode(node.id))
+      if (others.has(networkId)) wanted.push(networkId)
     const attachments = attach(allocation, node, wanted)
     if (attachments.length < wanted.length) unattached.set(node.id, node)
     // Without a new address there must be no write, or the decision would never settle.

@@ -32,6 +32,13 @@ test('each network gets a VXLAN id of its own, not one that was freed a moment a
   assert([...before, vniOf('again')].every(vni => vni >= 4096 && vni < 2 ** 24))
 })
 
+test("a decision reads no node's tasks", async t => {
+  const { store } = await createTestStore({ objects: [FRONT, { node: { id: 'n1' } }] })
+  const tasksOfNode = t.mock.method(store.view(), 'tasksOfNode')
+  new Allocator().decide(store.view(), 'cluster', NOW_MS)
+  assert.equal(tasksOfNode.mock.callCount(), 0)
+})
+
 test('a subnet the user asked for is used and is not given to another network', async () => {
   const asked = {
     network: { id: 'a', spec: { annotations: { name: 'a' }, ipam: { configs: [{ subnet: '10.0.0.0/23' }] } } },

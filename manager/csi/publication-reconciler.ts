@@ -28,13 +28,7 @@ export class PublicationReconciler implements Reconciler {
   readonly name = 'publications'
 
   keys(view: StoreView): Iterable<string> {
-    return new Set([
-      ...view.list('clustervolume').map(({ id }) => id),
-      ...view
-        .list('task')
-        .filter(task => task.clusterVolumes !== undefined)
-        .flatMap(clusterVolumeIdsOf),
-    ])
+    return new Set([...view.list('clustervolume').map(({ id }) => id), ...view.clusterVolumesWithTasks()])
   }
 
   keysOf(change: StoreChange, view: StoreView): Iterable<string> {

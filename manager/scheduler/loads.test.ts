@@ -4,6 +4,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { Task, TaskState } from '../../src/api/generated/objects.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
+import { TASKS_PER_SLICE } from '../store/follow-store.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { createTestStore, overwrite } from '../store/test-store.ts'
 import { loadsOf, LoadTable } from './loads.ts'
@@ -38,6 +39,24 @@ test('loads that follow random changes equal those counted anew, and plans leave
     assert.deepEqual(planPlacements(view, nowMs, table.loads(nowMs)), planPlacements(view, nowMs))
     assert.deepEqual(shown(table.loads(nowMs)), shown(counted), `after the plan of step ${step}`)
   }
+})
+
+test('a new leader counts many tasks in slices, and misses no change between them', async () => {
+  const placed = { desiredState: 'running', status: { state: 'running' } } as const
+  const tasks = Array.from({ length: TASKS_PER_SLICE }, (_, at) => ({ task: { id: `t${at}`, nodeId: 'a', ...placed } }))
+  const { store } = await createTestStore({ objects: [...['a', 'b', 'c'].map(id => ({ node: { id } })), ...tasks] })
+  const table = new LoadTable()
+  table.observe({ view: store.view(), changes: 'all' })
+  assert.deepEqual([...table.loads(0).keys()], ['a'])
+  await store.update(tx => {
+    tx.remove('node', 'c')
+    tx.create('node', make('Node', { id: 'd' }))
+    for (const id of ['a', 'b', 'd']) tx.create('task', make('Task', { id, nodeId: id, ...placed }))
+  })
+  const view = store.view()
+  table.observe({ view, changes: store.recentChanges().at(-1)?.changes ?? [] })
+  assert.ok(table.catchUp())
+  assert.deepEqual(shown(table.loads(0)), shown(loadsOf(view, view.list('task'), 0)))
 })
 
 function change(tx: StoreTx, random: Random, nowMs: number): void {

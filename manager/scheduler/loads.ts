@@ -1,5 +1,6 @@
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { readSlice } from '../store/follow-store.ts'
 import { concernsTasks } from '../store/node-status.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import { NodeLoad } from './node-load.ts'
@@ -56,6 +57,8 @@ export class LoadTable {
   readonly #loads = new Map<string, NodeLoad>()
   /** Whether `#loads` is sorted by node id. Placement depends on the order, so it must not be the order of arrival. */
   #isSorted = true
+  /** Ids of the nodes whose tasks have yet to be counted. */
+  #uncounted = new Set<string>()
 
   /** The state that the loads were computed from; undefined before the first commit. */
   get view(): StoreView | undefined {
@@ -70,11 +73,24 @@ export class LoadTable {
       for (const change of changes) if (change.kind === 'node') this.#followNode(change, view)
     } else {
       this.#loads.clear()
-      for (const node of view.list('node')) this.#loads.set(node.id, createLoad(view, node))
-      this.#isSorted = true
+      this.#uncounted = new Set(view.list('node').map(({ id }) => id))
+      this.catchUp()
     }
   }
 
+  /** Counts the tasks of some more nodes. @returns whether all nodes have their load */
+  catchUp(): boolean {
+    const view = this.#view
+    return readSlice(this.#uncounted, id => {
+      const node = view?.get('node', id)
+      if (view === undefined || node === undefined || this.#loads.has(id)) return 0
+      this.#loads.set(id, createLoad(view, node))
+      this.#isSorted = false
+      return view.tasksOfNode(id).length
+    })
+  }
+
+  /** Complete once catchUp() has returned true. */
   loads(nowMs: number): ReadonlyMap<string, NodeLoad> {
     if (!this.#isSorted) {
       const sorted = [...this.#loads].sort(([a], [b]) => (a < b ? -1 : 1))

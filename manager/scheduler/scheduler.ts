@@ -156,6 +156,7 @@ export class Scheduler implements AsyncDisposable {
   }
 
   async #place(signal: AbortSignal): Promise<void> {
+    while (!this.#table.catchUp()) await this.#clock.sleep(0, signal)
     const { view } = this.#table
     if (view === undefined) return
     const nowMs = this.#clock.nowMs()

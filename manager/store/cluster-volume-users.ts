@@ -19,9 +19,7 @@ export function clusterVolumeIdsOf(task: Task): readonly string[] {
 
 /** The tasks that keep the volume on their nodes. */
 export function usersOf(view: StoreView, volumeId: string): readonly Task[] {
-  return view
-    .list('task')
-    .filter(task => keepsClusterVolumes(view, task) && clusterVolumeIdsOf(task).includes(volumeId))
+  return view.tasksOfClusterVolume(volumeId).filter(task => keepsClusterVolumes(view, task))
 }
 
 export function nodePluginOf(node: Node | undefined, volume: ClusterVolume): NodePluginInfo | undefined {

@@ -5,6 +5,8 @@ import type { ObjectStore, StoreCommit } from './object-store.ts'
 
 /** Delay before following again after `lagged` or a failure. */
 const FOLLOW_AGAIN_DELAY_MS = 1000
+/** Tasks that readSlice() goes through: some tens of milliseconds. */
+export const TASKS_PER_SLICE = 20_000
 
 /**
  * Calls `onCommit` with the present state (`changes: 'all'`), then with each commit, until the signal aborts. Starts
@@ -24,6 +26,22 @@ export async function followStore(
     }
     await clock.sleep(FOLLOW_AGAIN_DELAY_MS, signal)
   }
+}
+
+/**
+ * Reads the tasks of some keys, and removes those keys from `unread`. A follower of the store catches up with 'all' in
+ * such slices, since reading a million tasks at once would block a new leader for longer than an election timeout.
+ * @param read returns the number of tasks that it has read
+ * @returns whether all keys are read
+ */
+export function readSlice(unread: Set<string>, read: (key: string) => number): boolean {
+  let tasks = 0
+  for (const key of unread) {
+    if (tasks >= TASKS_PER_SLICE) return false
+    unread.delete(key)
+    tasks += read(key)
+  }
+  return true
 }
 
 async function followOnce(

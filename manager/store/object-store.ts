@@ -39,6 +39,12 @@ export type ObjectKind = keyof ObjectTypes
 /** States of tasks that wait for the allocator or for a node. */
 export type WaitingState = 'new' | 'pending'
 
+/** How many of the tasks that occupy a node are attached to a network. */
+export interface NetworkUse {
+  readonly networkId: string
+  readonly tasks: number
+}
+
 /** An immutable view of all objects at one version. Cheap to take and to keep. */
 export interface StoreView {
   /** Raft index of the last applied entry. */
@@ -60,6 +66,12 @@ export interface StoreView {
   tasksOnNetwork(networkId: string): readonly Task[]
   /** The nodes that are attached to the network, in order of id. */
   nodesOnNetwork(networkId: string): readonly Node[]
+  /** The networks that the node's tasks use, in order of id. */
+  networksOfNode(nodeId: string): readonly NetworkUse[]
+  /** In order of id. */
+  tasksOfClusterVolume(volumeId: string): readonly Task[]
+  /** Ids of the cluster volumes that tasks mount, also of removed ones. */
+  clusterVolumesWithTasks(): readonly string[]
   /** Ids of the services that have tasks, also of removed ones. */
   servicesWithTasks(): readonly string[]
   /** Waiting tasks in this state, service by service. Lazy, because a million may wait. */

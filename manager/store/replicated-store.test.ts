@@ -203,6 +203,33 @@ test('live tasks of a network, tasks without a service, and services are listed,
   assert.deepEqual(listed(store.view()), ['t2', 't3', 'b'])
 })
 
+test('the networks of nodes and the tasks of cluster volumes are listed, also after a restart', async () => {
+  const { store } = await createTestStore()
+  const clusterVolumes = { mounts: [{ volumeId: 'v' }, { volumeId: 'v' }] }
+  for (const [id, state, networkIds, expected] of [
+    ['t1', 'pending', ['b', 'a'], 'v t1'],
+    ['t1', 'assigned', ['b', 'a'], 'a1 b1 v t1'],
+    ['t2', 'assigned', ['b'], 'a1 b2 v t1 t2'],
+    ['t2', 'running', ['b'], 'a1 b2 v t1 t2'],
+    ['t2', 'running', ['a'], 'a2 b1 v t1 t2'],
+    ['t1', 'failed', ['b', 'a'], 'a1 v t1 t2'],
+    ['t1', undefined, [], 'a1 v t2'],
+    ['t2', undefined, [], ''],
+  ] as const) {
+    await store.update(tx => {
+      if (tx.get('task', id) !== undefined) tx.remove('task', id)
+      const networks = networkIds.map(networkId => ({ networkId }))
+      if (state) tx.create('task', make('Task', { id, nodeId: 'n', status: { state }, networks, clusterVolumes }))
+    })
+    const objects = Array.from(store.view().list('task'), object => ({ kind: 'task', object }) as const)
+    for (const view of [store.view(), StoreState.of(1, objects)]) {
+      const uses = view.networksOfNode('n').map(({ networkId, tasks }) => networkId + tasks)
+      const users = view.tasksOfClusterVolume('v').map(task => task.id)
+      assert.equal([...uses, ...view.clusterVolumesWithTasks(), ...users].join(' '), expected)
+    }
+  }
+})
+
 test('waiting tasks are listed service by service, also after a restart', async () => {
   const { store } = await createTestStore()
   const waiting = (view: StoreView): string => [...view.waitingTasks('new')].map(({ id }) => id).join(' ')

@@ -1,5 +1,7 @@
 import type { NetworkAttachment, Node, Task } from '../../src/api/generated/objects.ts'
-import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskLive, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { clusterVolumeIdsOf } from './cluster-volume-users.ts'
+import type { NetworkUse } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
 
 /** Objects by the name of their group. Empty groups are not kept. */
@@ -12,7 +14,9 @@ export interface StoreIndexes {
   readonly tasksByNode: Groups<Task>
   readonly tasksByNetwork: Groups<Task>
   readonly tasksByWaitingState: Groups<Task>
+  readonly tasksByClusterVolume: Groups<Task>
   readonly nodesByNetwork: Groups<Node>
+  readonly networksByNode: Groups<NetworkUse>
 }
 
 /** Defines an index: the groups that an object belongs to, and its key within them. */
@@ -33,15 +37,22 @@ const BY_WAITING_STATE: Grouping<Task> = {
   // Sorted by service, so that callers that take a part of the tasks get whole services.
   keyOf: ({ id, serviceId }) => `${serviceId}/${id}`,
 }
+const BY_CLUSTER_VOLUME: Grouping<Task> = {
+  groupsOf: task => (task.clusterVolumes === undefined ? NONE : [...new Set(clusterVolumeIdsOf(task))]),
+  keyOf: idOf,
+}
 const BY_ATTACHMENT: Grouping<Node> = { groupsOf: node => node.attachments.map(networkIdOf), keyOf: idOf }
 
 export function createIndexes(tasks: readonly Task[], nodes: readonly Node[]): StoreIndexes {
+  const edit = {}
   return {
     tasksByService: group(tasks, BY_SERVICE),
     tasksByNode: group(tasks, BY_NODE),
     tasksByNetwork: group(tasks, BY_NETWORK),
     tasksByWaitingState: group(tasks, BY_WAITING_STATE),
+    tasksByClusterVolume: group(tasks, BY_CLUSTER_VOLUME),
     nodesByNetwork: group(nodes, BY_ATTACHMENT),
+    networksByNode: tasks.reduce<Groups<NetworkUse>>((uses, task) => countUses(uses, task, 1, edit), SortedMap.empty()),
   }
 }
 
@@ -60,7 +71,11 @@ export function indexTask(
     tasksByNode: regroup(indexes.tasksByNode, BY_NODE, old, task, edit),
     tasksByNetwork: regroup(indexes.tasksByNetwork, BY_NETWORK, old, task, edit),
     tasksByWaitingState: regroup(indexes.tasksByWaitingState, BY_WAITING_STATE, old, task, edit),
+    tasksByClusterVolume: regroup(indexes.tasksByClusterVolume, BY_CLUSTER_VOLUME, old, task, edit),
     nodesByNetwork: indexes.nodesByNetwork,
+    networksByNode: hasSameUses(old, task)
+      ? indexes.networksByNode
+      : countUses(countUses(indexes.networksByNode, task, 1, edit), old, -1, edit),
   }
 }
 
@@ -103,6 +118,24 @@ function regroup<T>(
     for (const name of names)
       next = next.set(name, (next.get(name) ?? SortedMap.empty<T>()).set(keyOf(object), object, edit), edit)
   return next
+}
+
+function hasSameUses(old: Task | undefined, task: Task | undefined): boolean {
+  if (old === undefined || task?.nodeId !== old.nodeId || occupiesNode(task) !== occupiesNode(old)) return false
+  return (
+    task.networks.length === old.networks.length &&
+    task.networks.every(({ networkId }, at) => networkId === old.networks[at]?.networkId)
+  )
+}
+
+function countUses(groups: Groups<NetworkUse>, task: Task | undefined, times: 1 | -1, edit: Edit): Groups<NetworkUse> {
+  if (task === undefined || task.networks.length === 0 || !occupiesNode(task)) return groups
+  let uses = groups.get(task.nodeId) ?? SortedMap.empty<NetworkUse>()
+  for (const { networkId } of task.networks) {
+    const tasks = (uses.get(networkId)?.tasks ?? 0) + times
+    uses = tasks === 0 ? uses.delete(networkId, edit) : uses.set(networkId, { networkId, tasks }, edit)
+  }
+  return uses.size === 0 ? groups.delete(task.nodeId, edit) : groups.set(task.nodeId, uses, edit)
 }
 
 function idOf({ id }: Task | Node): string {

@@ -1,5 +1,5 @@
 import type { Cluster, Node, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
-import type { ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
+import type { NetworkUse, ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
 import { createIndexes, indexNode, indexTask, type StoreIndexes } from './store-indexes.ts'
 import { nameOf, OBJECT_KINDS, type AnyObject, type KindedObject } from './store-object.ts'
@@ -104,6 +104,15 @@ export class StoreState implements StoreView {
   }
   nodesOnNetwork(networkId: string): readonly Node[] {
     return this.#indexes.nodesByNetwork.get(networkId)?.values() ?? NONE
+  }
+  networksOfNode(nodeId: string): readonly NetworkUse[] {
+    return this.#indexes.networksByNode.get(nodeId)?.values() ?? NONE
+  }
+  tasksOfClusterVolume(volumeId: string): readonly Task[] {
+    return this.#indexes.tasksByClusterVolume.get(volumeId)?.values() ?? NONE
+  }
+  clusterVolumesWithTasks(): readonly string[] {
+    return Array.from(this.#indexes.tasksByClusterVolume.entriesFrom(''), ([id]) => id)
   }
   servicesWithTasks(): readonly string[] {
     return Array.from(this.#indexes.tasksByService.entriesFrom(''), ([id]) => id).filter(id => id !== '')

@@ -3,7 +3,7 @@ import type { StoreAction } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
 import { assertInvariants } from './invariants.ts'
-import type { ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
+import type { NetworkUse, ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
 import { requireOfManagers } from './outdated-managers.ts'
 import { NAMED_KINDS, nameOf, toStoreObject, versionOf, withMeta, type AnyObject } from './store-object.ts'
 import type { StoreState } from './store-state.ts'
@@ -91,6 +91,15 @@ export class StoreTransaction implements StoreTx {
   }
   nodesOnNetwork(networkId: string): readonly Node[] {
     return this.#state.nodesOnNetwork(networkId)
+  }
+  networksOfNode(nodeId: string): readonly NetworkUse[] {
+    return this.#state.networksOfNode(nodeId)
+  }
+  tasksOfClusterVolume(volumeId: string): readonly Task[] {
+    return this.#state.tasksOfClusterVolume(volumeId)
+  }
+  clusterVolumesWithTasks(): readonly string[] {
+    return this.#state.clusterVolumesWithTasks()
   }
   servicesWithTasks(): readonly string[] {
     return this.#state.servicesWithTasks()

@@ -83,8 +83,10 @@ export class CrashHistory {
   }
 
   /** Drops the crash series that are too old for another crash to extend them. */
-  prune(nowMs: number): void {
-    for (const [serviceId, slots] of this.#services) {
+  prune(nowMs: number, serviceIds: Iterable<string> = this.#services.keys()): void {
+    for (const serviceId of serviceIds) {
+      const slots = this.#services.get(serviceId)
+      if (slots === undefined) continue
       for (const [slot, crashes] of slots) if (nowMs > restartAtMs(crashes) + 2 * LIFETIME_MAX_MS) slots.delete(slot)
       if (slots.size === 0) this.#services.delete(serviceId)
     }

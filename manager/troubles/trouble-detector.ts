@@ -1,10 +1,11 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
-import type { Task } from '../../src/api/generated/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import type { ClusterCounts } from '../../src/api/generated/troubles.ts'
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { openPortsNote } from '../../src/api/swarm/labels/closed-ports.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { readSlice } from '../store/follow-store.ts'
 import type { StoreCommit, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
@@ -29,6 +30,8 @@ export class TroubleDetector {
   readonly #routeCache = new ServiceRoutes()
   readonly #certificates = new CertificateFinder(this.#routeCache)
   readonly #features: readonly TroubleHooks[]
+  /** Ids of the services whose stored tasks have yet to be searched for crashes. */
+  #unread = new Set<string>()
 
   constructor(features: readonly TroubleHooks[]) {
     this.#features = features
@@ -42,17 +45,27 @@ export class TroubleDetector {
   follow({ view, changes }: StoreCommit): void {
     if (changes === 'all') {
       this.#summaries.clear()
-      const crashed = view.list('task').filter(isCrash)
-      for (const task of crashed.sort((a, b) => endedMs(a) - endedMs(b))) this.#crashes.record(task)
+      this.#unread = new Set(view.servicesWithTasks())
       return
     }
     for (const change of changes) {
       if (change.kind === 'service') this.#summaries.delete(change.object.id)
-      if (change.kind !== 'task') continue
+      if (change.kind !== 'task' || this.#unread.has(change.object.serviceId)) continue
       const { object: task, old, action } = change
       this.#summaries.delete(task.serviceId)
       if (action === 'update' && old !== undefined && isTaskLive(old) && isCrash(task)) this.#crashes.record(task)
     }
+  }
+
+  /** Reads the tasks of some more services. @returns whether all are read, which find() and count() need */
+  catchUp(view: StoreView, nowMs: number): boolean {
+    return readSlice(this.#unread, id => {
+      const [service, tasks] = [view.get('service', id), view.tasksOfService(id)]
+      for (const task of tasks.filter(isCrash).sort((a, b) => endedMs(a) - endedMs(b))) this.#crashes.record(task)
+      this.#crashes.prune(nowMs, [id])
+      if (service !== undefined) this.#summaryOf(view, service)
+      return tasks.length
+    })
   }
 
   /** Returns all current findings, causes before effects. @param context has the view last passed to follow() */
@@ -105,13 +118,15 @@ export class TroubleDetector {
   }
 
   #summariesOf(view: StoreView): readonly ServiceTaskSummary[] {
-    return view.list('service').map(service => {
-      const summary =
-        this.#summaries.get(service.id) ??
-        summarizeServiceTasks(service, view.tasksOfService(service.id), this.#crashes.of(service.id)?.keys() ?? [])
-      this.#summaries.set(service.id, summary)
-      return summary
-    })
+    return view.list('service').map(service => this.#summaryOf(view, service))
+  }
+
+  #summaryOf(view: StoreView, service: Service): ServiceTaskSummary {
+    const summary =
+      this.#summaries.get(service.id) ??
+      summarizeServiceTasks(service, view.tasksOfService(service.id), this.#crashes.of(service.id)?.keys() ?? [])
+    this.#summaries.set(service.id, summary)
+    return summary
   }
 
   #lastFailure(serviceId: string, sinceMs: number): Task | undefined {

@@ -9,6 +9,7 @@ import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { certificatePair } from '../../test/support/certificate-pair.ts'
+import { TASKS_PER_SLICE } from '../store/follow-store.ts'
 import { fromStoreObject } from '../store/store-object.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { NO_INVENTORIES, type SetAside } from '../store/volume-inventories.ts'
@@ -87,6 +88,14 @@ async function watching(
 
 const reach = (...missing: string[]) =>
   ['a', 'b', 'c'].map(nodeId => ({ nodeId, isReachable: !missing.includes(nodeId) }))
+
+test('a new leader reads many tasks in several turns, and lists troubles only then', async () => {
+  const tasks = Array.from({ length: TASKS_PER_SLICE }, (_, at) => ({ task: { id: `t${at}`, serviceId: 'removed' } }))
+  await using world = await watching([node('a'), service('web'), ...tasks])
+  assert.equal(world.state.looks, 0)
+  await world.after(10)
+  assert.equal(world.state.looks, 1)
+})
 
 test('a lost manager with a stale copy and an interrupted backup is one trouble', async () => {
   const backups = { schedule: '@daily', failure: { message: 'its node b is down', atMs: START_MS } }

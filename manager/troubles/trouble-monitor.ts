@@ -50,6 +50,7 @@ export class TroubleMonitor implements LeaderService {
   #inventories = (): VolumeInventories => NO_INVENTORIES
   #view: StoreView | undefined
   #last: Evaluation | undefined
+  #isCaughtUp = true
 
   constructor(deps: TroubleMonitorDeps) {
     this.#deps = deps
@@ -73,7 +74,7 @@ export class TroubleMonitor implements LeaderService {
     }
     this.#group.run('follow the store for troubles', signal => followStore(this.#deps, onCommit, signal))
     this.#group.run('detect troubles', async signal => {
-      for (; ; await this.#deps.clock.sleep(POLL_INTERVAL_MS, signal)) this.refresh()
+      for (; ; await this.#deps.clock.sleep(this.#isCaughtUp ? POLL_INTERVAL_MS : 0, signal)) this.refresh()
     })
   }
 
@@ -81,6 +82,8 @@ export class TroubleMonitor implements LeaderService {
   refresh(): void {
     const [view, managers, atMs] = [this.#view, this.#deps.managers(), this.#deps.clock.monotonicMs()]
     if (view === undefined) return
+    this.#isCaughtUp = this.#detector.catchUp(view, this.#deps.clock.nowMs())
+    if (!this.#isCaughtUp) return
     const [last, current] = [this.#last, { view, atMs, managers: JSON.stringify(managers) }]
     if (
       last !== undefined &&

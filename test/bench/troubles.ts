@@ -38,6 +38,7 @@ function measure(what: string, changes: StoreCommit['changes']): void {
   const all = times(ROUNDS, round => {
     const [beganMs, nowMs] = [performance.now(), clock.nowMs() + round * 5_000]
     finder.follow({ view, changes })
+    while (!finder.catchUp(view, nowMs)) continue
     tracker.update(finder.find({ view, nowMs, open: tracker.open }, [], reports, NO_INVENTORIES), nowMs)
     finder.count(view, [], '')
     return performance.now() - beganMs
