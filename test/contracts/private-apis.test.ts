@@ -168,7 +168,7 @@ test("V8 has the flags and the spaces by which the heap's growth is limited", as
   limitHeapGrowth({ afterFullCollection: callback => collections.push(callback) }, () => 2 ** 30, record)
   collections.pop()?.()
   const clock = new FakeClock()
-  using _young = new YoungGeneration(clock, { busyShare: () => 1 }, record, () => true)
+  using _young = new YoungGeneration(clock, { busyShare: () => 1, heapBytes: () => 0 }, record, () => true)
   await clock.advance(10_000)
   assert.ok(flags.length >= 2)
   // Node.js refuses to start with an unknown flag.

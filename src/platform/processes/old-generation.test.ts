@@ -11,11 +11,13 @@ test('the growth of the heap is limited while collections leave it large', () =>
     () => mib * 2 ** 20,
     flag => flags.push(flag),
     'buffers',
+    2 ** 31,
   )
-  for (mib of [1, 768, 4096, 8192, 1]) callbacks.pop()?.()
+  for (mib of [1, 512, 2048, 6144, 8192, 1]) callbacks.pop()?.()
   assert.deepEqual(flags, [
-    '--heap-growing-percent=100',
+    '--heap-growing-percent=300',
     '--buffers',
+    '--heap-growing-percent=100',
     '--heap-growing-percent=40',
     '--heap-growing-percent=0',
     '--no-buffers',

@@ -11,15 +11,17 @@ const BUSY_SHARE_MIN = 0.5
  * generation, whichever is larger.
  */
 const USUAL_BYTES = 24 * 2 ** 20
+/** From this size of the heap on, it grows in any process: there, objects that are promoted early cost the most. */
+const LARGE_HEAP_BYTES = 256 * 2 ** 20
 
 /**
- * Lets V8's young generation grow only while the process is busy. V8 doubles it whenever enough objects have survived,
- * however long that took, so a nearly idle manager would reach 64 MiB. A busy one needs the room, or it would copy the
- * objects of every write that is under way.
+ * Lets V8's young generation grow only while the process is busy or large. V8 doubles it whenever enough objects have
+ * survived, however long that took, so a nearly idle manager would reach 64 MiB. A busy one needs the room, or it would
+ * copy the objects of every write that is under way.
  */
 export class YoungGeneration implements Disposable {
   readonly #clock: Clock
-  readonly #memory: Pick<ProcessMemory, 'busyShare'>
+  readonly #memory: Pick<ProcessMemory, 'busyShare' | 'heapBytes'>
   readonly #setFlag: (flag: string) => void
   readonly #hasRoom: () => boolean
   #timer: Timer
@@ -27,7 +29,7 @@ export class YoungGeneration implements Disposable {
 
   constructor(
     clock: Clock,
-    memory: Pick<ProcessMemory, 'busyShare'> = ownMemory(),
+    memory: Pick<ProcessMemory, 'busyShare' | 'heapBytes'> = ownMemory(),
     setFlag = setFlagsFromString,
     hasRoom = isYoungSmall,
   ) {
@@ -44,7 +46,8 @@ export class YoungGeneration implements Disposable {
 
   readonly #check = (): void => {
     this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), CHECK_INTERVAL_MS), this.#check)
-    const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN && this.#hasRoom()
+    const needsRoom = this.#memory.busyShare() >= BUSY_SHARE_MIN || this.#memory.heapBytes() >= LARGE_HEAP_BYTES
+    const mayGrow = needsRoom && this.#hasRoom()
     // A factor of 1 stops the growth. V8 refuses that value on the command line, but rereads the flag each time it
     // grows the young generation.
     if (mayGrow !== this.#mayGrow) this.#setFlag(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)
