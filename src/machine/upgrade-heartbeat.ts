@@ -10,7 +10,7 @@ import { waitFor, type MachineDeps } from './machine-deps.ts'
 const NS_PER_MS = 1e6
 /** A node is down after three periods, of which one may have passed when its daemon stops. */
 const UPGRADE_PERIOD_NS = 30e9
-/** Leaders before 0.4.0 apply a shorter period before the nodes know it, so three new periods must exceed an old one. */
+/** Leaders before 0.4.0 apply a shorter period before the nodes know it, so three new ones must exceed an old one. */
 const STEP_FACTOR = 2.5
 /** A label of the cluster with its own period, so that a repeated upgrade restores it after an interruption. */
 const PERIOD_LABEL = 'shoal.upgrade.heartbeat-ns'
