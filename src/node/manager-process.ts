@@ -53,8 +53,6 @@ export const MANAGER_NODE_ARGUMENTS = [
   '--no-warnings',
   '--no-sparkplug',
   '--no-maglev',
-  // V8's memory reducer compacts a growing heap every 100 s, however large and busy it is. IdleCollector does its job.
-  '--no-memory-reducer',
   // Node starts four on any host. On a small one, a collection then waits for helpers that have no core.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
   ...heapArguments(Math.min(totalmem(), process.constrainedMemory() || Infinity)),

@@ -5,7 +5,7 @@ import { IdleCollector } from './idle-collector.ts'
 
 const MIB = 2 ** 20
 
-test('a process that has grown collects when idle, until that frees no more, and a large heap only once', async () => {
+test('a process that has grown collects when idle, until that frees no more, unless its heap is large', async () => {
   const clock = new FakeClock()
   const now = { mib: 90, heapMib: 20, busy: 0, collections: 0 }
   await using _collector = new IdleCollector(clock, {
@@ -23,9 +23,4 @@ test('a process that has grown collects when idle, until that frees no more, and
   assert.deepEqual(await after({ mib: 130, busy: 0.5 }), [130, 0])
   assert.deepEqual(await after({ busy: 0, heapMib: 500 }), [130, 0])
   assert.deepEqual(await after({ heapMib: 20 }), [92, 3])
-  assert.deepEqual(await after({ mib: 900, heapMib: 500, busy: 0.5 }), [900, 3])
-  now.busy = 0
-  await clock.advance(30_000)
-  assert.equal(now.collections, 3)
-  assert.deepEqual(await after({}), [880, 4])
 })

@@ -11,11 +11,10 @@ const CHECK_INTERVAL_MS = 5_000
 const BUSY_SHARE_MAX = 0.2
 const GROWTH_BYTES_MIN = 2 * 2 ** 20
 /**
- * Larger heaps are collected less readily: that takes some milliseconds per MiB, and they grow by GROWTH_BYTES_MIN all
- * the time.
+ * Larger heaps are skipped: a collection takes some milliseconds per MiB, and they grow by GROWTH_BYTES_MIN all the
+ * time.
  */
 const HEAP_BYTES_MAX = 64 * 2 ** 20
-const LARGE_HEAP = { growthFactorMin: 1.5, idleMsMin: 60_000 }
 
 export interface ProcessMemory {
   residentBytes(): number
@@ -40,7 +39,6 @@ export class IdleCollector implements AsyncDisposable {
    * collections to shrink its heap.
    */
   #isShrinking = false
-  #idleMs = 0
 
   constructor(clock: Clock, memory: ProcessMemory = ownMemory()) {
     this.#memory = memory
@@ -57,13 +55,10 @@ export class IdleCollector implements AsyncDisposable {
     const memory = this.#memory
     const bytes = memory.residentBytes()
     const isIdle = memory.busyShare() <= BUSY_SHARE_MAX
-    this.#idleMs = isIdle ? this.#idleMs + CHECK_INTERVAL_MS : 0
     this.#isShrinking &&= bytes < this.#lowestBytes - 2 ** 20
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes)
     const isDue = this.#isShrinking || bytes - this.#lowestBytes >= GROWTH_BYTES_MIN
-    if (!isIdle || !isDue) return
-    const isLargeDue = this.#idleMs >= LARGE_HEAP.idleMsMin && bytes >= LARGE_HEAP.growthFactorMin * this.#lowestBytes
-    if (memory.heapBytes() > HEAP_BYTES_MAX && !isLargeDue) return
+    if (!isIdle || !isDue || memory.heapBytes() > HEAP_BYTES_MAX) return
     memory.collectAll()
     this.#lowestBytes = bytes
     this.#isShrinking = true
@@ -92,6 +87,6 @@ export function ownMemory(): ProcessMemory {
       last = performance.eventLoopUtilization()
       return performance.eventLoopUtilization(last, before).utilization
     },
-    collectAll: () => (collect ??= memoryPressure() ?? smallHeapCollector())(),
+    collectAll: () => (collect ??= memoryPressure() ?? garbageCollector())(),
   }
 }
