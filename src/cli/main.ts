@@ -110,8 +110,13 @@ function setExitCode(code: number): void {
   process.exitCode = code
 }
 
+/** A regular end would take a tenth of a short command's time, and wait for ever for an idle SSH connection. */
+function exitOnceFlushed(): void {
+  const unflushed = [process.stdout, process.stderr].find(stream => stream.writableLength > 0)
+  if (unflushed === undefined) process.exit()
+  // After a write error, the stream's error event sets the exit status.
+  unflushed.write('', () => setImmediate(exitOnceFlushed))
+}
+
 nameSourceLines()
-// Exits at once: a regular end of the process takes a tenth of a short command's time.
-void main().finally(() => {
-  if (process.stdout.writableLength + process.stderr.writableLength === 0) process.exit()
-})
+void main().finally(exitOnceFlushed)

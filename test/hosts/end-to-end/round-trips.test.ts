@@ -1,12 +1,13 @@
 /** Daily commands ask for things together. A relay holds answers back, so a command that asks in turn never ends. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { LabProject, SLEEPER } from '../../support/lab-project.ts'
-import { Lab } from '../../support/lab.ts'
+import { Lab, run } from '../../support/lab.ts'
 
 let lab: Lab
 let shop: LabProject
@@ -82,4 +83,16 @@ test('compose exec finds its container in one round trip, and has the status of 
     assert.ok(!later.includes('/tasks'))
     assert.match(sent, /json\?wait=true/)
   }
+})
+
+test('a command over SSH ends although its output exceeds the buffer of a pipe', async () => {
+  const shoal = join(process.cwd(), 'deploy/bin/shoal')
+  const dial = `#!/bin/sh\nexec '${shoal}' -H unix://${lab.socket(1)} system dial-stdio\n`
+  writeFileSync(join(lab.folder, 'ssh'), dial, { mode: 0o755 })
+  writeFileSync(join(lab.folder, 'large'), Buffer.alloc(400_000))
+  await lab.ok(1, 'config', 'create', 'large', join(lab.folder, 'large'))
+  const { status, stdout } = await run(shoal, ['-H', 'ssh://h1', 'config', 'inspect', 'large', 'large', 'large'], {
+    env: { PATH: `${lab.folder}:${process.env['PATH']}` },
+  })
+  assert.deepEqual([status, (JSON.parse(stdout) as unknown[]).length], [0, 3])
 })
