@@ -4,6 +4,7 @@ import type { Summons, SummonRequest, SummonResponse } from '../../src/api/gener
 import { Channel } from '../../src/base/async/channel.ts'
 import { poll } from '../../src/base/async/poll.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import { callerOf } from '../feature/rpc.ts'
@@ -97,6 +98,7 @@ function unreachable(hostname: string, why: string): ShoalError {
 
 function whyNotListening(node: Node | undefined): string {
   if (node === undefined) return 'it is no node of this swarm any more'
+  if (node.status?.message === RESTARTING) return RESTARTING
   if (isReconnecting(node)) return 'it has not connected to the present leader yet'
   if (node.status?.state !== 'ready') return `it is ${node.status?.state ?? 'unknown'}`
   return 'it has no connection to the managers at the moment, or runs a version before Shoal 0.1.0'

@@ -1,4 +1,5 @@
 import { DISK_FULL, DISK_NEARLY_FULL } from '../../api/swarm/node-disk.ts'
+import { RESTARTING } from '../../api/swarm/status-messages.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { compareNatural } from './human.ts'
 import type { Listing } from './list.ts'
@@ -15,17 +16,17 @@ export type NodeRow = Readonly<
  * @param rootPem the root certificate of the swarm, if known
  */
 export function listNodes(nodes: readonly Node[], selfId: string, rootPem = ''): Listing<NodeRow> {
-  const disks = new Map(
+  const notes = new Map(
     nodes.map(({ ID, Status }) => [
       ID,
-      [DISK_FULL, DISK_NEARLY_FULL].find(words => Status?.Message?.startsWith(words)),
+      [DISK_FULL, DISK_NEARLY_FULL, RESTARTING].find(words => Status?.Message?.startsWith(words)),
     ]),
   )
   return {
     columns: [
       ['ID', row => `${row.ID}${row.Self ? ' *' : ''}`],
       ['HOSTNAME', 'Hostname'],
-      ['STATUS', row => (disks.get(row.ID) === undefined ? row.Status : `${row.Status} (${disks.get(row.ID)})`)],
+      ['STATUS', row => (notes.get(row.ID) === undefined ? row.Status : `${row.Status} (${notes.get(row.ID)})`)],
       ['AVAILABILITY', 'Availability'],
       ['MANAGER STATUS', 'ManagerStatus'],
       ['ENGINE VERSION', 'EngineVersion'],

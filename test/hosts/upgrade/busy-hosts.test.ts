@@ -104,6 +104,8 @@ test('updates in both orders and drains fail no request', async () =>
 test('a node whose containers are stopped after its daemon is down at once', async () => {
   const folder = `${lab.folder}/h3`
   await lab.lab('stop', '3')
+  const { stdout } = await lab.dockerWith({ program: 'deploy/bin/shoal' }, 1, 'node', 'ls')
+  assert.match(stdout, /h3 +Ready \(the daemon is restarting\)/)
   await lab.lab(
     ...['exec', '3', `${process.cwd()}/deploy/bin/shoal`, 'daemon', '--stop-containers'],
     ...['--data-root', `${folder}/data`, '--exec-root', `${folder}/exec`, '--cgroup-parent', `/${lab.name}-lab/h3`],
