@@ -82,6 +82,9 @@ function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): Ta
   }
   const successor = clean.find(isTaskServing) ?? kept
   if (successor === undefined || !occupiesSlot(plan.task(successor.id) ?? successor)) return undefined
+  // A rollback can make a task current again while its replacement waits for it. If it never serves, neither would end.
+  for (const task of hasFailedUpdate(plan.service) ? dirty : [])
+    if (task.desiredState === 'ready' && task.restart?.predecessorId === successor.id) plan.gate.stopNow(task)
   const spared = dirty.filter(task => !plan.gate.stopFor(task, successor))
   return isTaskServing(successor) ? spared.at(-1) : undefined
 }
