@@ -160,7 +160,7 @@ class Machines implements Observer {
       task.genericResources.flatMap(({ named }) => named ?? [])
     if (event !== 'started' || cardsOf(container).length === 0 || !this.#world.hasRecovered) return
     const shares = ({ task }: Container): boolean =>
-      task.spec?.container?.host?.deviceRequests[0]?.options['shared'] === 'true'
+      task.spec?.container?.host?.deviceRequests.some(({ options }) => options['shared'] === 'true') === true
     const rivals = [...container.host.containers.values()].filter(other => !shares(other) || !shares(container))
     for (const other of rivals)
       if (other !== container && other.isRunning && cardsOf(other).some(card => cardsOf(container).includes(card)))
