@@ -1,6 +1,9 @@
 /** Three managers of each released build become the present one, one after the other, while a client writes. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { ApiClient } from '../../../src/client/api-client.ts'
+import { lengthenHeartbeat } from '../../../src/machine/upgrade-heartbeat.ts'
+import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 import { releasedBuild, RELEASES, startBuild } from './released-build.ts'
@@ -37,6 +40,11 @@ async function upgrade(commit: string, t: TestContext): Promise<void> {
   await untilReady(lab, 1)
   const tasks = async (): Promise<string> => lab.ok(1, 'service', 'ps', '-q', '--no-trunc', 'web')
   const before = await tasks()
+  // As `shoal machine upgrade` does, since released daemons do not announce their restart.
+  await lengthenHeartbeat(new ApiClient({ kind: 'unix', path: lab.socket(1) }), {
+    clock: new SystemClock(),
+    signal: t.signal,
+  })
   const first = await leader(lab)
   using writer = new SteadyWriter(
     HOSTS.map(host => lab.socket(host)),

@@ -223,7 +223,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('upgrade', {
     covers: 'proto src/api manager/store manager/feature src/features/*',
-    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:150 team-access:25 log-search:30 pushed-images:30
+    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:300 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60 rollouts:170
       services-with-data:60 busy-hosts:600`,
