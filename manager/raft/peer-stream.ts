@@ -36,8 +36,8 @@ export interface PeerStreamContext {
   /** The peer refused this node's messages. */
   readonly onRefused: (error: unknown) => void
   /**
-   * The stream broke, and the first attempt to reconnect was refused: the peer's process has ended. A broken network or
-   * a stopped process gives no such sign.
+   * The stream broke, and reconnecting was refused: the peer's process has ended. A broken network or a
+   * stopped process gives no such sign.
    */
   readonly onGone: () => void
 }
@@ -88,8 +88,10 @@ export class PeerStream {
       if (isOver()) return
       logger.debug('raft peer is not reached', { peer: addr, err })
       onRefused(err)
-      if (wasUp && hasCode(err, 'rpc-refused')) onGone()
-      wasUp = isUp
+      const isRefused = hasCode(err, 'rpc-refused')
+      if (wasUp && isRefused) onGone()
+      // While the kernel frees a large process, its port still accepts connections, which then break.
+      wasUp = !isRefused && (wasUp || isUp)
       // Queued messages are outdated once the peer is back; raft repeats those that still matter.
       this.#queue = []
       this.#queueBytes = 0
