@@ -148,7 +148,7 @@ export class Allocation {
     const reserveOwn = (attachments: readonly NetworkAttachment[]): void => {
       for (const attachment of attachments) if (attachment.networkId === networkId) reserve(addressesOf(attachment))
     }
-    for (const service of this.view.list('service'))
+    for (const service of this.view.servicesOnNetwork(networkId))
       for (const vip of service.endpoint?.virtualIps ?? []) if (vip.networkId === networkId) reserve(vip)
     for (const node of this.view.nodesOnNetwork(networkId)) reserveOwn(node.attachments)
     for (const task of this.view.tasksOnNetwork(networkId)) reserveOwn(task.networks)

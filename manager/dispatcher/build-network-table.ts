@@ -23,7 +23,7 @@ import { groupOf, publicAliases, removedServices, withReach } from './network-se
 /** The part of the store that tables are built from. */
 export type NetworkObjects = Pick<
   StoreView,
-  'version' | 'get' | 'list' | 'cluster' | 'nodesOnNetwork' | 'tasksOfService'
+  'version' | 'get' | 'list' | 'cluster' | 'nodesOnNetwork' | 'servicesOnNetwork' | 'tasksOfService'
 >
 
 const VXLAN_PORT_DEFAULT = 4789
@@ -209,10 +209,12 @@ function servicesOf(
   const services: NetworkService[] = []
   const counted = network.spec?.ingress === true ? countedServices(view, routes) : undefined
   const isThis = ({ target }: NetworkAttachmentConfig): boolean => target === network.id
-  for (const service of view.list('service')) {
+  // A service that has left the network stays in its table until its last task there has stopped.
+  const withTasks = [...backends.keys()].flatMap(id => view.get('service', id) ?? [])
+  const members = new Set([...view.servicesOnNetwork(network.id), ...withTasks])
+  for (const service of [...members].sort((a, b) => compare(a.id, b.id))) {
     const vip = service.endpoint?.virtualIps.find(candidate => candidate.networkId === network.id)
     const config = service.spec?.task?.networks.find(isThis) ?? service.spec?.networks.find(isThis)
-    if (vip === undefined && config === undefined && !backends.has(service.id)) continue
     const name = service.spec?.annotations?.name ?? ''
     services.push({
       serviceId: service.id,

@@ -2,9 +2,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
-import type { Node, Service } from '../../src/api/generated/objects.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 import { concernsTasks } from '../store/node-status.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
+import { networksOfService } from '../store/store-indexes.ts'
 import {
   isAddressedAs,
   buildNetworkTable,
@@ -129,10 +131,5 @@ function networksChangedByNode(node: Node, old: Node | undefined): string[] {
   const attachments = [...node.attachments, ...(old?.attachments ?? [])]
   const ids = [...new Set(attachments.map(({ networkId }) => networkId))]
   if (old === undefined || concernsTasks(node, old)) return ids
-  return ids.filter(id => !isDeepStrictEqual(attachmentOn(node, id), attachmentOn(old, id)))
-}
-
-function networksOfService(service: Service): string[] {
-  const configs = [...(service.spec?.task?.networks ?? []), ...(service.spec?.networks ?? [])]
-  return [...configs.map(config => config.target), ...(service.endpoint?.virtualIps.map(vip => vip.networkId) ?? [])]
+  return ids.filter(id => !isSameData(attachmentOn(node, id), attachmentOn(old, id)))
 }

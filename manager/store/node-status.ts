@@ -1,5 +1,5 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 
 /**
  * Whether a change of a node can affect the tasks on it. A mere registration cannot: after an election all nodes
@@ -9,7 +9,7 @@ import type { Node, Task } from '../../src/api/generated/objects.ts'
 export function concernsTasks(node: Node, old: Node | undefined): boolean {
   if (old === undefined || node.status?.state === 'down' || old.status?.state === 'down') return true
   const facts = ({ status, spec, role, description }: Node): unknown => [status?.addr, spec, role, description]
-  return !isDeepStrictEqual(facts(node), facts(old))
+  return !isSameData(facts(node), facts(old))
 }
 
 /**

@@ -66,6 +66,8 @@ export interface StoreView {
   tasksOnNetwork(networkId: string): readonly Task[]
   /** The nodes that are attached to the network, in order of id. */
   nodesOnNetwork(networkId: string): readonly Node[]
+  /** The services that name the network or have a virtual IP on it, in order of id. */
+  servicesOnNetwork(networkId: string): readonly Service[]
   /** The networks that the node's tasks use, in order of id. */
   networksOfNode(nodeId: string): readonly NetworkUse[]
   /** In order of id. */

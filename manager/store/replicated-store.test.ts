@@ -203,6 +203,26 @@ test('live tasks of a network, tasks without a service, and services are listed,
   assert.deepEqual(listed(store.view()), ['t2', 't3', 'b'])
 })
 
+test('the services of a network are listed once each, also after a restart', async () => {
+  const { store } = await createTestStore()
+  const networks = [{ target: 'net' }]
+  const endpoint = { virtualIps: [{ networkId: 'net' }] }
+  for (const [service, expected] of [
+    [{ id: 'b', spec: { task: { networks } }, endpoint }, 'b'],
+    [{ id: 'a', spec: { networks } }, 'a b'],
+    [{ id: 'b', endpoint }, 'a b'],
+    [{ id: 'b' }, 'a'],
+  ] as const) {
+    await store.update(tx => {
+      const meta = tx.get('service', service.id)?.meta
+      tx[meta === undefined ? 'create' : 'update']('service', make('Service', { ...service, meta }))
+    })
+    const objects = Array.from(store.view().list('service'), object => ({ kind: 'service', object }) as const)
+    for (const view of [store.view(), StoreState.of(1, objects)])
+      assert.equal(Array.from(view.servicesOnNetwork('net'), ({ id }) => id).join(' '), expected)
+  }
+})
+
 test('the networks of nodes and the tasks of cluster volumes are listed, also after a restart', async () => {
   const { store } = await createTestStore()
   const clusterVolumes = { mounts: [{ volumeId: 'v' }, { volumeId: 'v' }] }

@@ -18,7 +18,9 @@ export function stackObjects(view: StoreView, stack: string): StackObjects {
   const inStack = <T extends Named>(objects: readonly T[]): readonly T[] =>
     objects
       .filter(({ spec }) => stackOf(spec?.annotations) === stack)
-      .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : nameOf(a) > nameOf(b) ? 1 : 0))
+      .map(object => ({ object, name: nameOf(object) }))
+      .sort((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)))
+      .map(({ object }) => object)
   return {
     services: inStack(view.list('service')),
     networks: inStack(view.list('network')),

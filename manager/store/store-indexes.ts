@@ -1,4 +1,4 @@
-import type { NetworkAttachment, Node, Task } from '../../src/api/generated/objects.ts'
+import type { NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { isTaskLive, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { clusterVolumeIdsOf } from './cluster-volume-users.ts'
 import type { NetworkUse } from './object-store.ts'
@@ -16,6 +16,7 @@ export interface StoreIndexes {
   readonly tasksByWaitingState: Groups<Task>
   readonly tasksByClusterVolume: Groups<Task>
   readonly nodesByNetwork: Groups<Node>
+  readonly servicesByNetwork: Groups<Service>
   readonly networksByNode: Groups<NetworkUse>
 }
 
@@ -42,8 +43,13 @@ const BY_CLUSTER_VOLUME: Grouping<Task> = {
   keyOf: idOf,
 }
 const BY_ATTACHMENT: Grouping<Node> = { groupsOf: node => node.attachments.map(networkIdOf), keyOf: idOf }
+const BY_SERVICE_NETWORK: Grouping<Service> = { groupsOf: networksOfService, keyOf: idOf }
 
-export function createIndexes(tasks: readonly Task[], nodes: readonly Node[]): StoreIndexes {
+export function createIndexes(
+  tasks: readonly Task[],
+  nodes: readonly Node[],
+  services: readonly Service[],
+): StoreIndexes {
   const edit = {}
   return {
     tasksByService: group(tasks, BY_SERVICE),
@@ -52,6 +58,7 @@ export function createIndexes(tasks: readonly Task[], nodes: readonly Node[]): S
     tasksByWaitingState: group(tasks, BY_WAITING_STATE),
     tasksByClusterVolume: group(tasks, BY_CLUSTER_VOLUME),
     nodesByNetwork: group(nodes, BY_ATTACHMENT),
+    servicesByNetwork: group(services, BY_SERVICE_NETWORK),
     networksByNode: tasks.reduce<Groups<NetworkUse>>((uses, task) => countUses(uses, task, 1, edit), SortedMap.empty()),
   }
 }
@@ -73,6 +80,7 @@ export function indexTask(
     tasksByWaitingState: regroup(indexes.tasksByWaitingState, BY_WAITING_STATE, old, task, edit),
     tasksByClusterVolume: regroup(indexes.tasksByClusterVolume, BY_CLUSTER_VOLUME, old, task, edit),
     nodesByNetwork: indexes.nodesByNetwork,
+    servicesByNetwork: indexes.servicesByNetwork,
     networksByNode: hasSameUses(old, task)
       ? indexes.networksByNode
       : countUses(countUses(indexes.networksByNode, task, 1, edit), old, -1, edit),
@@ -87,6 +95,22 @@ export function indexNode(
   edit: Edit,
 ): StoreIndexes {
   return { ...indexes, nodesByNetwork: regroup(indexes.nodesByNetwork, BY_ATTACHMENT, old, node, edit) }
+}
+
+/** As indexTask(). */
+export function indexService(
+  indexes: StoreIndexes,
+  old: Service | undefined,
+  service: Service | undefined,
+  edit: Edit,
+): StoreIndexes {
+  return { ...indexes, servicesByNetwork: regroup(indexes.servicesByNetwork, BY_SERVICE_NETWORK, old, service, edit) }
+}
+
+/** Ids of the networks that a service names or has a virtual IP on, each once. */
+export function networksOfService({ spec, endpoint }: Service): readonly string[] {
+  const named = [...(spec?.task?.networks ?? []), ...(spec?.networks ?? [])].map(({ target }) => target)
+  return [...new Set([...named, ...(endpoint?.virtualIps ?? []).map(({ networkId }) => networkId)])]
 }
 
 function group<T>(objects: readonly T[], { groupsOf, keyOf }: Grouping<T>): Groups<T> {
@@ -138,7 +162,7 @@ function countUses(groups: Groups<NetworkUse>, task: Task | undefined, times: 1 
   return uses.size === 0 ? groups.delete(task.nodeId, edit) : groups.set(task.nodeId, uses, edit)
 }
 
-function idOf({ id }: Task | Node): string {
+function idOf({ id }: Task | Node | Service): string {
   return id
 }
 

@@ -1,7 +1,7 @@
-import type { Cluster, Node, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
+import type { Cluster, Node, Resource, Service, Task, Volume } from '../../src/api/generated/objects.ts'
 import type { NetworkUse, ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
-import { createIndexes, indexNode, indexTask, type StoreIndexes } from './store-indexes.ts'
+import { createIndexes, indexNode, indexService, indexTask, type StoreIndexes } from './store-indexes.ts'
 import { nameOf, OBJECT_KINDS, type AnyObject, type KindedObject } from './store-object.ts'
 
 type TablesOf<V> = { readonly [K in ObjectKind]: SortedMap<V> }
@@ -43,7 +43,7 @@ export class StoreState implements StoreView {
             .map(object => [nameKey(nameOf(kind, object), object.id), object.id]),
         ),
       ),
-      createIndexes(ofKind('task') as Task[], ofKind('node') as Node[]),
+      createIndexes(ofKind('task') as Task[], ofKind('node') as Node[], ofKind('service') as Service[]),
     )
   }
 
@@ -105,6 +105,9 @@ export class StoreState implements StoreView {
   nodesOnNetwork(networkId: string): readonly Node[] {
     return this.#indexes.nodesByNetwork.get(networkId)?.values() ?? NONE
   }
+  servicesOnNetwork(networkId: string): readonly Service[] {
+    return this.#indexes.servicesByNetwork.get(networkId)?.values() ?? NONE
+  }
   networksOfNode(nodeId: string): readonly NetworkUse[] {
     return this.#indexes.networksByNode.get(nodeId)?.values() ?? NONE
   }
@@ -162,6 +165,8 @@ export class StoreState implements StoreView {
     let indexes = this.#indexes
     if (kind === 'task') indexes = indexTask(indexes, old as Task | undefined, object as Task | undefined, edit)
     if (kind === 'node') indexes = indexNode(indexes, old as Node | undefined, object as Node | undefined, edit)
+    if (kind === 'service')
+      indexes = indexService(indexes, old as Service | undefined, object as Service | undefined, edit)
     return new StoreState(this.version, objects, names, indexes)
   }
 }

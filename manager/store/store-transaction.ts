@@ -1,4 +1,4 @@
-import type { Cluster, Node, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
+import type { Cluster, Node, Resource, Service, Task, Volume } from '../../src/api/generated/objects.ts'
 import type { StoreAction } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
@@ -88,6 +88,9 @@ export class StoreTransaction implements StoreTx {
   }
   tasksOnNetwork(networkId: string): readonly Task[] {
     return this.#state.tasksOnNetwork(networkId)
+  }
+  servicesOnNetwork(networkId: string): readonly Service[] {
+    return this.#state.servicesOnNetwork(networkId)
   }
   nodesOnNetwork(networkId: string): readonly Node[] {
     return this.#state.nodesOnNetwork(networkId)

@@ -117,6 +117,7 @@ export class RoutedCluster {
       get: view.get.bind(view),
       tasksOfService: () => [],
       nodesOnNetwork: () => [],
+      servicesOnNetwork: () => services,
       cluster: () => view.cluster(),
       list: (kind => (kind === 'service' ? services : view.list(kind))) as typeof view.list,
     }

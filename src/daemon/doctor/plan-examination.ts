@@ -9,6 +9,7 @@ import {
   buildSharedTable,
   type NetworkObjects,
 } from '../../../manager/dispatcher/build-network-table.ts'
+import { networksOfService } from '../../../manager/store/store-indexes.ts'
 
 /** Objects of the managers' state that define networks. */
 export interface ClusterObjects {
@@ -120,6 +121,7 @@ function viewOf({ nodes, services, cluster, networks, tasks }: ClusterObjects): 
     list: kind => (kinds[kind] ?? []) as never,
     tasksOfService: () => [],
     nodesOnNetwork: id => nodes.filter(node => attachmentOn(node, id) !== undefined),
+    servicesOnNetwork: id => services.filter(service => networksOfService(service).includes(id)),
     cluster: () => cluster,
   }
 }
