@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
+import { createServer as createTlsServer } from 'node:tls'
 import { certificatePair } from '../../test/support/certificate-pair.ts'
 import { startApi } from '../../test/support/fake-api.ts'
 import { fakeBackends } from '../../test/support/fake-backends.ts'
@@ -60,6 +61,21 @@ test("over TLS the daemon's certificate must name the host that the client conne
     new ApiClient({ kind: 'tcp', host, port, tls: { ca: pair, rejectUnauthorized: true } }).get('/info')
   assert.deepEqual(await ask('localhost'), {})
   await assert.rejects(ask('127.0.0.1'), /IP: 127\.0\.0\.1 is not in the cert's list/)
+})
+
+test('an upgraded connection has no unfinished write, which would abort HTTP/2, however early the answer is', async t => {
+  const pair = Buffer.from(certificatePair('localhost'))
+  const answer = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\nfirst'
+  const server = createTlsServer({ cert: pair, key: pair }, socket => socket.resume().write(answer))
+  t.after(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const client = new ApiClient({ kind: 'tcp', host: 'localhost', port, tls: { ca: pair, rejectUnauthorized: true } })
+  // The body is larger than the kernel's buffers, so that the answer overtakes it.
+  const socket = await client.hijack('/grpc', { body: 'x'.repeat(2 ** 24) }, 'h2c')
+  t.after(() => socket.end())
+  assert.equal(socket.writableLength, 0)
+  assert.equal(String(await once(socket, 'data')), 'first')
 })
 
 test('a refusal keeps its kind, and an image of another platform counts as missing', () => {

@@ -132,7 +132,10 @@ export class ApiClient {
       const outgoing = openRequest(transport, 'POST', path, request, { connection: 'Upgrade', upgrade })
       outgoing.once('upgrade', (_response, socket: Duplex, head: Buffer) => {
         if (head.length > 0) socket.unshift(head)
-        resolve(transport.endpoint.kind === 'npipe' ? endByEmptyMessage(socket) : socket)
+        // Node's HTTP/2 aborts the process when it takes over a TLS connection that is still writing the request.
+        if (protocol === 'h2c' && 'encrypted' in socket)
+          socket.once('error', reject).write('', error => (error ? reject(error) : resolve(socket)))
+        else resolve(transport.endpoint.kind === 'npipe' ? endByEmptyMessage(socket) : socket)
       })
       outgoing.once('response', response => {
         readAll(response).then(
