@@ -11,6 +11,8 @@ const CONNECT_SECONDS = 30
 const FAILOVER_SECONDS = 5
 /** Limit for ssh's error output in messages. */
 const STDERR_CHARACTERS_MAX = 2000
+/** The exit status for ssh's own errors. Any other is the remote command's. */
+const SSH_FAILED = 255
 
 /**
  * A connection to the API of another host through `ssh`, which runs a command there that joins its standard input and
@@ -39,8 +41,10 @@ export class SshConnection extends Duplex {
     // Else a keep-alive agent would send its next request to an ssh that has ended.
     this.once('end', () => this.destroy())
     child.once('close', code => {
-      if (code === 0 || this.#hasAnswered) this.push(null)
-      else this.destroy(this.#failure(`exit status ${code}`))
+      if (code !== 0 && !this.#hasAnswered) this.destroy(this.#failure(`exit status ${code}`))
+      // A raw stream has no end marker, so truncated output would pass for complete.
+      else if (code === SSH_FAILED || code === null) this.destroy(connectionReset(endpoint.host))
+      else this.push(null)
     })
   }
 
@@ -87,6 +91,11 @@ export class SshConnection extends Duplex {
         `Does 'ssh ${host}' work without a password, and is docker or shoal there?`,
     )
   }
+}
+
+/** The error has a socket's code, so that callers reconnect as they do over TCP. */
+function connectionReset(host: string): Error {
+  return Object.assign(new Error(`the ssh connection to ${host} was lost`), { code: 'ECONNRESET' })
 }
 
 /** Arguments for ssh that run `docker system dial-stdio` on the host, or shoal's where there is no docker. */

@@ -68,6 +68,10 @@ test('tasks are listed together with the names of their services and nodes', asy
   assert.deepEqual((await watch('stack ps shop', 3)).later, [])
 })
 
+test('stacks are listed together with previews', async () => {
+  assert.deepEqual((await watch('stack ls', 2)).later, [])
+})
+
 test('logs need no request for each task', async () => {
   const { output, later } = await watch('compose logs', 1)
   assert.match(output, /shop_web\.1\.\w+@\S+ +\| started/)
@@ -85,14 +89,26 @@ test('compose exec finds its container in one round trip, and has the status of 
   }
 })
 
-test('a command over SSH ends although its output exceeds the buffer of a pipe', async () => {
+/** Runs a command with a stand-in for ssh, which `prefix` starts. */
+function overSsh(words: readonly string[], prefix = 'exec') {
   const shoal = join(process.cwd(), 'deploy/bin/shoal')
-  const dial = `#!/bin/sh\nexec '${shoal}' -H unix://${lab.socket(1)} system dial-stdio\n`
+  const dial = `#!/bin/sh\n${prefix} '${shoal}' -H unix://${lab.socket(1)} system dial-stdio\n`
   writeFileSync(join(lab.folder, 'ssh'), dial, { mode: 0o755 })
+  return run(shoal, ['-H', 'ssh://h1', ...words], { env: { PATH: `${lab.folder}:${process.env['PATH']}` } })
+}
+
+test('a command over SSH ends although its output exceeds the buffer of a pipe', async () => {
   writeFileSync(join(lab.folder, 'large'), Buffer.alloc(400_000))
   await lab.ok(1, 'config', 'create', 'large', join(lab.folder, 'large'))
-  const { status, stdout } = await run(shoal, ['-H', 'ssh://h1', 'config', 'inspect', 'large', 'large', 'large'], {
-    env: { PATH: `${lab.folder}:${process.env['PATH']}` },
-  })
+  const { status, stdout } = await overSsh(['config', 'inspect', 'large', 'large', 'large'])
   assert.deepEqual([status, (JSON.parse(stdout) as unknown[]).length], [0, 3])
+})
+
+test('exec fails if its output ends because ssh has failed or was killed', async () => {
+  const id = await lab.ok(1, 'ps', '-q', '-f', 'name=shop_db')
+  for (const end of ['exit 255', 'kill -9 $$']) {
+    const { status, stderr } = await overSsh(['exec', id, 'echo', 'half a dump'], `trap '${end}' EXIT;`)
+    assert.equal(status, 1)
+    assert.match(stderr, /the ssh connection to h1 was lost/)
+  }
 })

@@ -16,12 +16,13 @@ export const STACK_LIST = command({
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
     const filters = JSON.stringify({ label: [STACK_LABEL] })
+    const [services, known] = await Promise.all([context.api().get('/services', { filters }), knownPreviews(context)])
     const counts = new Map<string, number>()
-    for (const { Spec } of await context.api().get('/services', { filters })) {
+    for (const { Spec } of services) {
       const name = Spec?.Labels?.[STACK_LABEL] ?? ''
       counts.set(name, (counts.get(name) ?? 0) + 1)
     }
-    const previews = new Map((await knownPreviews(context)).map(preview => [preview.Stack, preview]))
+    const previews = new Map(known.map(preview => [preview.Stack, preview]))
     for (const name of previews.keys()) counts.set(name, counts.get(name) ?? 0)
     // Without previews, rows and columns are Docker's.
     const previewFields = (name: string): Readonly<Record<string, string>> =>
