@@ -211,8 +211,9 @@ async function measure(name: string, work: () => Promise<void>): Promise<void> {
   clearInterval(timer)
   tellState()
   const stallMs = Math.max(...managers.map(({ leaderStallMs }) => leaderStallMs))
-  for (const manager of managers) manager.leaderStallMs = 0
-  record(`the leader's longest stall during the ${name}: ${Math.round(stallMs)} ms`)
+  const cpuMs = Math.max(...managers.map(({ leaderStallCpuMs }) => leaderStallCpuMs))
+  for (const manager of managers) manager.leaderStallMs = manager.leaderStallCpuMs = 0
+  record(`the leader's longest stall during the ${name}: ${Math.round(stallMs)} ms, ${Math.round(cpuMs)} ms of cpu`)
   tell(`elections: ${term() - firstTerm}`)
   await profile((to, i) => resolve(to, `${name}-${i}.cpuprofile`))
 }

@@ -14,6 +14,8 @@ export interface Look {
   readonly heapBytes: number
   /** The longest delay of the event loop since the last look. */
   readonly stallMs: number
+  /** The same in processor time of the main thread. */
+  readonly stallCpuMs: number
 }
 
 /** The benchmark's own calls over a trunk. */

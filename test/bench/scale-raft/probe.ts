@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { Session } from 'node:inspector/promises'
 import { getHeapStatistics } from 'node:v8'
 import type { LeaderService, ManagerParts } from '../../../manager/feature/feature.ts'
@@ -66,14 +66,15 @@ function answerProbes(parts: ManagerParts, manager: () => Manager, add: RpcServe
     }
   }
   void followStore(parts, count, new AbortController().signal)
-  const takeStall = watchStalls()
+  const takeStall = watchStalls(() => performance.now())
+  const takeCpuStall = watchStalls(threadCpuMs)
   add(
     PROBE_RPC.look,
     unaryHandler(async () => {
       const { leader: isLeader, term } = manager().status()
       const readyNodes = countReady(store.view().list('node'))
-      const stallMs = takeStall()
-      return { ...counts, isLeader, term, readyNodes, stallMs, heapBytes: getHeapStatistics().used_heap_size }
+      const stalls = { stallMs: takeStall(), stallCpuMs: takeCpuStall() }
+      return { ...counts, isLeader, term, readyNodes, ...stalls, heapBytes: getHeapStatistics().used_heap_size }
     }),
   )
   add(
@@ -108,13 +109,19 @@ function createProfiler(): (path: string | null) => Promise<null> {
   }
 }
 
-/** @returns takes the longest delay of a timer since its last call */
-function watchStalls(): () => number {
+/** Unlike the wall clock, this leaves out the wait for a core, which the other processes of the benchmark cause. */
+function threadCpuMs(): number {
+  return Number.parseInt(readFileSync('/proc/thread-self/schedstat', 'utf8')) / 1e6
+}
+
+/** @returns takes the longest time between two runs of a frequent timer since its last call */
+function watchStalls(nowMs: () => number): () => number {
   const intervalMs = 20
-  let [lastMs, longestMs] = [performance.now(), 0]
+  let [lastMs, longestMs] = [nowMs(), 0]
   setInterval(() => {
-    longestMs = Math.max(longestMs, performance.now() - lastMs - intervalMs)
-    lastMs = performance.now()
+    const atMs = nowMs()
+    longestMs = Math.max(longestMs, atMs - lastMs)
+    lastMs = atMs
   }, intervalMs)
   return () => {
     const takenMs = longestMs

@@ -23,6 +23,7 @@ export class WatchedManager {
   look: Look | undefined
   /** The longest stall that began or ended while it led. */
   leaderStallMs = 0
+  leaderStallCpuMs = 0
   readonly #pid: number
   readonly #probe: RpcClient
   #isKilled = false
@@ -51,7 +52,10 @@ export class WatchedManager {
       for (; ; await sleep(LOOK_MS)) {
         const look = await this.ask(PROBE_RPC.look, null)
         if (this.#isKilled) return
-        if (look.isLeader || this.look?.isLeader) this.leaderStallMs = Math.max(this.leaderStallMs, look.stallMs)
+        if (look.isLeader || this.look?.isLeader) {
+          this.leaderStallMs = Math.max(this.leaderStallMs, look.stallMs)
+          this.leaderStallCpuMs = Math.max(this.leaderStallCpuMs, look.stallCpuMs)
+        }
         this.look = look
         this.#stallMs = Math.max(this.#stallMs, look.stallMs)
       }
