@@ -163,7 +163,10 @@ function findStall(
   if (isRolling(plan.service) || live.some(isJob ? isStarted : isInitializing)) return undefined
   // Restarts and scheduled runs are no progress.
   const firstTasks = plan.tasks().filter(({ restart }) => restart === undefined && plan.service.schedule === undefined)
-  const progressMs = firstTasks.reduce((ms, task) => Math.max(ms, changedAtMs(task)), rollout.startedAtMs)
+  // Neither is a new reason for which a task lacks its addresses.
+  const advancedAtMs = (task: Task): number =>
+    stateOf(task) === 'new' ? (task.meta?.createdAtMs ?? 0) : changedAtMs(task)
+  const progressMs = firstTasks.reduce((ms, task) => Math.max(ms, advancedAtMs(task)), rollout.startedAtMs)
   const timeout = missedTimeout(plan, progressMs)
   if (timeout === undefined) return undefined
   const [late] = live
