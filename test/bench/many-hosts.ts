@@ -11,7 +11,7 @@ const TASKS_PER_HOST = 10
 const TIMEOUT_MS = 1_800_000
 const POLL_MS = 500
 const IDLE_MS = 15_000
-const LISTINGS = 5
+const LISTINGS = 9
 
 /** A service with ten tasks on each host, on an overlay and with a published port: its start, update and inspection. */
 export async function manyHosts(
@@ -71,18 +71,18 @@ async function runService(shell: Shell, hosts: number): Promise<readonly Row[]> 
     )
     await until(`docker service ls | grep ' ${tasks}/${tasks} '`)
   })
-  const updateMs = await timed(async () => {
-    await shell('docker service update -d --no-resolve-image --force web')
-    await until("docker service inspect -f '{{.UpdateStatus.State}}' web | grep -x completed")
-  })
   const list = (): Promise<number> => timed(() => shell('docker service ps web'))
   const firstMs = await list()
   await sleep(IDLE_MS)
   const laterMs = await parallel(Array.from({ length: LISTINGS }), 1, list)
+  const updateMs = await timed(async () => {
+    await shell('docker service update -d --no-resolve-image --force web')
+    await until("docker service inspect -f '{{.UpdateStatus.State}}' web | grep -x completed")
+  })
   return [
     { name: 'hosts.start', value: startMs, unit: 'ms' },
     { name: 'hosts.update', value: updateMs, unit: 'ms' },
-    { name: 'hosts.service.ps.after.update', value: firstMs, unit: 'ms' },
+    { name: 'hosts.service.ps.after.start', value: firstMs, unit: 'ms' },
     { name: 'hosts.service.ps.idle', value: quantile(laterMs, 0.5), unit: 'ms' },
   ]
 }

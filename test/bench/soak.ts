@@ -2,7 +2,7 @@
  * `npm run bench -- soak [MINUTES]`: three managers with data roots of 300 MB live under steady churn for an hour.
  * Prints a line for each minute and host, and at the end how each column has grown. Fails if a disk got nearly full, a
  * request or command failed, or the last rollback, for which the registry is down. A trailing `--light` leaves out the
- * flood of logs and the new image of each deployment.
+ * flood of logs and the new image of each deployment, and backs the cluster up every ten minutes.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AppRegistry } from '../support/app-registry.ts'

@@ -36,6 +36,7 @@ export class Churn implements AsyncDisposable {
     const churn = new Churn(lab, registry, isLight)
     await churn.#shoal('swarm', 'update', '--http-ingress=true')
     await churn.#deploy(0)
+    if (isLight) await churn.#enableBackups()
     churn.#requests = churn.#request()
     return churn
   }
@@ -71,6 +72,14 @@ export class Churn implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.endRequests()
+  }
+
+  async #enableBackups(): Promise<void> {
+    const file = join(this.#lab.folder, 'backups.env')
+    writeFileSync(file, `RESTIC_REPOSITORY=${join(this.#lab.folder, 'backups')}\nRESTIC_PASSWORD=soak\n`, {
+      mode: 0o600,
+    })
+    await this.#shoal('backup', 'enable', '--schedule', '*/10 * * * *', file)
   }
 
   async #deploy(round: number): Promise<void> {
