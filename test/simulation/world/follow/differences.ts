@@ -1,5 +1,6 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { replicasOf } from '../../../../src/api/swarm/defaults.ts'
+import { isExcused } from '../excuses.ts'
 import { POLICY, policyOf } from '../image-updates/policy.ts'
 import { partsOf } from '../image-updates/registry.ts'
 import { imageOf } from '../services.ts'
@@ -19,7 +20,11 @@ export function differenceFrom(
     const isScaled = Object.keys(wanted.labels ?? {}).some(label =>
       /^swarm\.(autoscaler|cronjob)|autoscale/.test(label),
     )
-    if (wanted.mode === undefined && !isScaled && replicasOf(spec) !== (wanted.replicas ?? 1))
+    if (
+      wanted.mode === undefined &&
+      !isExcused({ 'Autoscaling, schedules and image updates keep what they have set': isScaled }) &&
+      replicasOf(spec) !== (wanted.replicas ?? 1)
+    )
       return `${name} has ${replicasOf(spec)} replicas, and its file says ${wanted.replicas ?? 1}`
     const { secrets = [], configs = [] } = spec.task?.container ?? {}
     const blobs = [
@@ -37,5 +42,8 @@ export function differenceFrom(
 function allows({ image, labels }: ServiceFile, running: string): boolean {
   const [asked, found, policy] = [partsOf(image), partsOf(running), policyOf(labels)]
   const isInRange = policy?.onlyNotifies === false && Number(found.tag) < (policy.below ?? 0)
-  return asked.name === found.name && (asked.tag === found.tag || isInRange)
+  return (
+    asked.name === found.name &&
+    (asked.tag === found.tag || isExcused({ 'image updates keep what they have set': isInRange }))
+  )
 }

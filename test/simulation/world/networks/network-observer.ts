@@ -67,7 +67,10 @@ export class NetworkObserver implements Observer {
     }
     for (const service of view.list('service'))
       for (const { networkId, address } of service.endpoint?.virtualIps ?? [])
-        if (own.includes(`address ${address} on ${networkId}`) && this.#world.hasRecovered)
+        if (
+          own.includes(`address ${address} on ${networkId}`) &&
+          !isExcused({ 'cannot stop a container on a node that it does not reach': !this.#world.hasRecovered })
+        )
           this.#violate(`address ${address}`, nameOf(service), container.name)
   }
 

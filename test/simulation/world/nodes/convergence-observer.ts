@@ -105,7 +105,8 @@ export class ConvergenceObserver implements Observer {
     if (view.list('network').length > 1) return 'the store has a network beside ingress'
     for (const { name, containers, daemon, isGone } of hosts) {
       const [container] = containers.values()
-      if (container !== undefined && !isGone) return `${container.name} is not removed`
+      if (container !== undefined && !isExcused({ 'cannot stop a container on a node that it does not reach': isGone }))
+        return `${container.name} is not removed`
       for (const dependency of daemon?.executor.dependencies.values() ?? []) {
         if (dependency.kind === 'secret' && isOrdered(dependency.value)) continue
         if (dependency.kind !== 'network' || !dependency.value.ingress) return `${name} has a ${dependency.kind}`
@@ -117,7 +118,10 @@ export class ConvergenceObserver implements Observer {
   }
 
   #isDead({ id, nodeId }: Task): boolean {
-    return this.#world.containerOf(id)?.isRunning !== true && !this.#world.host(nodeId).isGone
+    return (
+      this.#world.containerOf(id)?.isRunning !== true &&
+      !isExcused({ "A down node's task records stay": this.#world.host(nodeId).isGone })
+    )
   }
 }
 
@@ -137,7 +141,8 @@ function openWork(view: StoreView, service: Service): string | undefined {
   if (!isSettled || !isGoodImage(imageOf(spec))) return undefined
   if (tasks.some(task => taskImageOf(task) !== imageOf(spec) || task.standby === true)) return 'has outdated tasks'
   // A restart policy may leave slots empty.
-  if (!view.tasksOfService(service.id).every(isRestarted)) return undefined
+  const hasEnded = tasks.length < wantedReplicas(view, service) && !view.tasksOfService(service.id).every(isRestarted)
+  if (isExcused({ 'gets its replicas or says why not': hasEnded })) return undefined
   const isKept = tasks.filter(isTaskHealthy).length === 1 && tasks.length === wantedReplicas(view, service) + 1
   if (isExcused({ 'Scaling down keeps the last healthy task until another one serves': isKept && tasks.length > 1 }))
     return undefined
@@ -155,7 +160,8 @@ function isRestarted(task: Task): boolean {
 
 /** A task may wait for another service, and for a node if it says so and something limits its choice. */
 function mayWait(view: StoreView, service: Service, task: Task): boolean {
-  if (task.waitsFor !== undefined || /address|ingress network|VXLAN|subnet/.test(task.status?.err ?? '')) return true
+  const saysWhy = task.waitsFor !== undefined || /address|ingress network|VXLAN|subnet/.test(task.status?.err ?? '')
+  if (isExcused({ 'gets its replicas or says why not': saysWhy })) return true
   const { placement, resources, container } = task.spec ?? {}
   const isLimited =
     nodesFor(view, service).length === 0 ||

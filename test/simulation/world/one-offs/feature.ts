@@ -3,6 +3,7 @@ import { make } from '../../../../src/api/codec/codec.ts'
 import { ONE_OFFS_RPC } from '../../../../src/api/generated/methods.ts'
 import { isOneOff, ONE_OFF_LEASE_MS } from '../../../../src/api/swarm/one-off.ts'
 import { isTerminal, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import { isExcused } from '../excuses.ts'
 import { action, type Observer, type WorldFeature } from '../feature.ts'
 import type { World } from '../world.ts'
 
@@ -89,7 +90,9 @@ function observer(world: World): Observer {
   return {
     pending: () => {
       const isGone = (nodeId: string): boolean => world.hosts.some(host => host.name === nodeId && host.isGone)
-      const task = world.view.list('task').find(each => isOneOff(each) && !isGone(each.nodeId))
+      const task = world.view
+        .list('task')
+        .find(each => isOneOff(each) && !isExcused({ "A down node's task records stay": isGone(each.nodeId) }))
       return (
         task && `the one-off task ${task.annotations?.name} is ${stateOf(task)}, and ${task.desiredState} is desired`
       )

@@ -7,6 +7,7 @@ import { livePreviews } from '../../../../src/features/previews/manager/records.
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { nameOf } from '../services.ts'
 import type { World } from '../world.ts'
@@ -47,7 +48,11 @@ export class PreviewObserver implements Observer {
       const isUsed = (secret: Secret): boolean =>
         stackOf(secret.spec?.annotations) === stack &&
         orReason(() => refuseSecretOfVolume(view, nameOf(secret))) !== undefined
-      if (view.list('secret').some(isUsed) && stackObjects(view, stack).services.length === 0) continue
+      if (
+        isExcused({ 'or cluster volumes still use': view.list('secret').some(isUsed) }) &&
+        stackObjects(view, stack).services.length === 0
+      )
+        continue
       const [left] = [
         ...livePreviews(view).flatMap(({ name }) => (name === id ? 'its record' : [])),
         ...(['service', 'network', 'secret', 'config'] as const).flatMap(kind =>

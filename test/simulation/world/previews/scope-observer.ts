@@ -1,6 +1,7 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { nameOf } from '../services.ts'
 import type { World } from '../world.ts'
@@ -41,7 +42,12 @@ export class ScopeObserver implements Observer {
       ...configs.map(({ configId }) => view.get('config', configId)),
       ...networks
         .map(({ target }) => view.get('network', target))
-        .filter(network => network?.spec?.annotations?.labels['shoal.shared-with'] !== stack),
+        .filter(
+          network =>
+            !isExcused({
+              'only if they are shared with it': network?.spec?.annotations?.labels['shoal.shared-with'] === stack,
+            }),
+        ),
       ...(isNewHost ? before.list('service').filter(other => hostOf(other) === host) : []),
     ]
     const [foreign] = [

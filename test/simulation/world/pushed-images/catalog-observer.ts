@@ -3,6 +3,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { DISKS_RPC } from '../../../../src/api/generated/methods.ts'
 import { originOf } from '../../../../src/api/swarm/one-off.ts'
 import { hasStopped, isTaskDesired } from '../../../../src/api/swarm/task-state.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf, taskImageOf } from '../services.ts'
 import type { World } from '../world.ts'
@@ -31,7 +32,9 @@ export class CatalogObserver implements Observer {
     for (const { repository, digest } of imagesOf(before)) {
       if (imagesOf(view).some(image => image.digest === digest)) continue
       this.#world.count('a pushed image is dropped')
-      const isNamed = this.named.some(name => repository.endsWith(`/${name}`))
+      const isNamed = isExcused({
+        'Removing an image by name blocks rollbacks to it': this.named.some(name => repository.endsWith(`/${name}`)),
+      })
       const need = needsIn(view).find(({ image, isGuarded }) => image.endsWith(digest) && (isGuarded || !isNamed))
       if (need !== undefined) this.#violate(`${need.image} is dropped, which ${need.user} needs`)
     }

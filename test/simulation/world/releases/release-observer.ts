@@ -4,6 +4,7 @@ import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { Limiter } from '../../../../src/base/async/limiter.ts'
 import { isSameData } from '../../../../src/base/same-data.ts'
 import { cannotServe, isGoodImage } from '../behaviour.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { fitsNowhere, healthyContainers, imageOf, isServer, nameOf, rolloutOf, wantedReplicas } from '../services.ts'
 import type { StackFile } from '../stack-file.ts'
@@ -98,7 +99,9 @@ export class ReleaseObserver implements Observer {
       ...fresh,
       recent: history?.recent,
       bad: bad && versionOf(bad),
-      isRollbackDue: release?.rollsBack === true && history?.recent !== undefined,
+      isRollbackDue:
+        release?.rollsBack === true &&
+        !isExcused({ 'returns to the newest version that ran well': history?.recent === undefined }),
     })
   }
 

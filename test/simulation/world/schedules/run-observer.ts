@@ -44,13 +44,21 @@ export class RunObserver implements Observer {
     const { view } = this.#world
     for (const service of view.list('service')) {
       const { replicatedJob, task: template } = service.spec ?? {}
-      if (replicatedJob === undefined || service.schedule !== undefined || template?.restart?.condition === 'none')
+      if (
+        replicatedJob === undefined ||
+        service.schedule !== undefined ||
+        isExcused({ 'unless its tasks fail for good': template?.restart?.condition === 'none' })
+      )
         continue
       const tasks = view.tasksOfService(service.id).filter(isTaskDesired)
       const waits = tasks.some(task => isTaskLive(task) && (task.waitsFor !== undefined || task.status?.err))
       const isDone =
         tasks.filter(task => stateOf(task) === 'complete').length >= jobSizeOf(replicatedJob).totalCompletions
-      if (behaviourOf(imageOf(service.spec)).kind === 'exits' && !waits && !isDone)
+      if (
+        behaviourOf(imageOf(service.spec)).kind === 'exits' &&
+        !isExcused({ 'gets its replicas or says why not': waits }) &&
+        !isDone
+      )
         return `the job ${nameOf(service)} is not complete: ${describeTasks(view, service)}`
     }
     return undefined

@@ -4,6 +4,7 @@ import type { Service } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import type { ChangeStackResponse } from '../../../../src/api/generated/stacks.ts'
 import { isRefusal } from '../commands.ts'
+import { isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf } from '../services.ts'
 import type { ServiceFile, StackFile } from '../stack-file.ts'
@@ -79,8 +80,10 @@ interface Deployment {
 function hasApplied(view: StoreView, { name, services }: StackFile): boolean {
   return services.every(wanted => {
     const { spec } = view.findByName('service', `${name}_${wanted.name}`) ?? {}
-    // Image updates keep the newer image that they have found.
-    return imageOf(spec) === wanted.image || spec?.annotations?.labels['shoal.update'] !== undefined
+    return (
+      imageOf(spec) === wanted.image ||
+      isExcused({ 'image updates keep what they have set': spec?.annotations?.labels['shoal.update'] !== undefined })
+    )
   })
 }
 

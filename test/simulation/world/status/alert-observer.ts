@@ -129,7 +129,7 @@ export class AlertObserver implements Observer {
       })
       if (change === 'firing' && this.#open.has(trouble.id) && !mayRepeat)
         this.#violate(`"${trouble.title}" is sent twice`)
-      if (change === 'resolved' && !this.#open.has(trouble.id) && this.#world.isCalm())
+      if (change === 'resolved' && !this.#open.has(trouble.id) && !mayRepeat)
         this.#violate(`"${trouble.title}" is resolved, but was not open`)
       if (change === 'resolved') this.#open.delete(trouble.id)
       else if (!isExcused({ 'One-time events, such as a rollback, send no resolution': trouble.isEvent }))

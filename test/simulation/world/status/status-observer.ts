@@ -26,7 +26,7 @@ import type { World } from '../world.ts'
 const LISTED_MS = 150_000
 /** An effect stays listed for a minute after its cause. */
 const CLEARED_MS = 150_000
-/** A crash loop is missing here: it stays listed for up to ten minutes, to see whether the next task lasts. */
+/** Crash loops are missing here: "A crash loop takes up to ten minutes to clear". */
 const SERVICE_TROUBLES: readonly Trouble['kind'][] = ['replicas-missing', 'tasks-pending', 'update-paused']
 const NODE_TROUBLES: readonly Trouble['kind'][] = ['node-down', 'quorum-lost', 'manager-unreachable', 'disk-full']
 
@@ -98,7 +98,7 @@ export class StatusObserver implements Observer {
     const hasFailed = hasFailedUpdate(service)
     if (said.length === 0 && this.downForMs(service) > LISTED_MS)
       this.#violate(view, service, `is below its replicas, and shoal status lists ${titlesOf(troubles)}`)
-    if (said.length === 0 && hasFailed && wantedReplicas(view, service) > 0)
+    if (said.length === 0 && hasFailed)
       this.#violate(view, service, `has a failed update, and shoal status lists ${titlesOf(troubles)}`)
     const wellForMs = this.#world.nowMs - (this.#samples.get(service.id)?.shortAtMs ?? Infinity)
     const untrue = said.filter(({ kind, subject }) => SERVICE_TROUBLES.includes(kind) && subject?.id === service.id)
@@ -138,7 +138,11 @@ export class StatusObserver implements Observer {
 /** Whether the trouble is the service's own, or a cause that explains or names it. */
 export function isAbout({ subject, explains, title, cause }: Trouble, service: Service): boolean {
   const isNamed = `${title} ${cause}`.includes(nameOf(service))
-  return subject?.id === service.id || explains.some(id => id.includes(service.id)) || isNamed
+  return (
+    subject?.id === service.id ||
+    isExcused({ 'are grouped under it': explains.some(id => id.includes(service.id)) }) ||
+    isNamed
+  )
 }
 
 /**

@@ -121,7 +121,9 @@ export class StopObserver implements Observer {
     if (!this.#hasServed(task, config.monitorMs + REPORT_MS) || others.some(other => this.#canReplace(other, config)))
       return undefined
     const successors = others.filter(other => slotOf(other) === slotOf(task))
-    const makesRoom = successors.length > 0 && mustMakeRoom(service, task, successors)
+    const makesRoom =
+      successors.length > 0 &&
+      isExcused({ 'no more than `parallelism` at a time': mustMakeRoom(service, task, successors) })
     // The update of a global service can try its version only on nodes that are not paused.
     const isOnly = others.every(other => slotOf(other) === slotOf(task) || isOnPausedNode(view, other))
     const isSameVersion = successors.every(other => taskImageOf(other) === taskImageOf(task))
@@ -150,7 +152,11 @@ export class StopObserver implements Observer {
   #canReplace(task: Task, { monitorMs }: EffectiveUpdateConfig): boolean {
     const hasServed = this.#hasServed(task, monitorMs - REPORT_MS)
     // A task that ends with status 0 after the monitor period has not failed, and its restart takes its place.
-    if (behaviourOf(taskImageOf(task)).kind === 'exits' && hasServed) return true
+    if (
+      behaviourOf(taskImageOf(task)).kind === 'exits' &&
+      isExcused({ 'before a new one has served for the `monitor` period': hasServed })
+    )
+      return true
     const isTrusted = isExcused({
       'a version that fails after `monitor` counts as good': hasServed,
       "An unresponsive node's tasks count as running": !this.#world.hasRecovered,
@@ -172,7 +178,11 @@ function judgeSuccessors(task: Task, successors: readonly Task[]): string | unde
   const stopped = `the task of slot ${slotOf(task)} is stopped for one that`
   if (successors.every(({ spec }) => fitsNowhere(spec))) return `${stopped} fits on no node`
   if (successors.every(other => behaviourOf(taskImageOf(other)).kind === 'missing')) return `${stopped} has no image`
-  const hasPlace = successors.some(other => isAtLeast(stateOf(other), 'assigned') || isCrowded(other))
+  const hasPlace = successors.some(
+    other =>
+      isAtLeast(stateOf(other), 'assigned') ||
+      isExcused({ 'A task stops first if its successor needs its place': isCrowded(other) }),
+  )
   return hasPlace ? undefined : `${stopped} has no node yet`
 }
 

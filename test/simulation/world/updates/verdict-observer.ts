@@ -82,8 +82,7 @@ export class VerdictObserver implements Observer {
   /** Without faults, no task of a good version fails. */
   #onFailure(view: StoreView, service: Service, taskId: string): void {
     const task = view.get('task', taskId)
-    if (task === undefined || !isGoodImage(taskImageOf(task)) || task.volumes !== undefined || !this.#world.isCalm())
-      return
+    if (task === undefined || !isGoodImage(taskImageOf(task)) || !this.#world.isCalm()) return
     const why = `${task.status?.state}: ${task.status?.err}`
     this.#world.violate('StatusIsTrue', `the update of ${nameOf(service)} blames a task of a good version (${why})`)
   }

@@ -117,7 +117,12 @@ export class DataModel {
       .sort((a, b) => (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0))
     const outranked = records.filter(({ nodeId }) => nodeId !== records[0]?.nodeId)
     for (const source of sources) {
-      if (view.volumesNamed(source).some(record => outranked.includes(record))) continue
+      if (
+        isExcused({
+          'scaling down keeps the oldest in use': view.volumesNamed(source).some(record => outranked.includes(record)),
+        })
+      )
+        continue
       const { primary, slots } = this.#expected(source)
       if (primary === undefined || this.permits.mayReplace(primary)) continue
       const hadPrimary = [...slots].some(([key, own]) => key.startsWith(service.id) && own === primary)
@@ -153,13 +158,22 @@ export class DataModel {
     if (found !== undefined && this.permits.isChosen(found)) return undefined
     if (found !== undefined && !lineages.has(found.lineage)) return 'which is the data of another volume'
     // A one-off task gets the volume of the replica on the node that it is sent to, which may be a new one.
-    if (task.oneOff !== undefined && (found !== undefined || task.slot > 1)) return undefined
+    if (
+      isExcused({ 'or a one-off task, you choose the data': task.oneOff !== undefined }) &&
+      (found !== undefined || task.slot > 1)
+    )
+      return undefined
     const own = slots.get(slotOf(task))
     // A copy may be older than the first write.
     if (found === undefined && this.#mayContinueFromCopy(name, own ?? primary)) return undefined
     if (own !== undefined && !this.permits.mayReplace(own))
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
-    if (found !== undefined && task.slot > 1 && lastOfSlots.get(replicaOf(task)) === found.lineage) return undefined
+    if (
+      found !== undefined &&
+      isExcused({ 'An additional replica may get [its own empty volume]': task.slot > 1 }) &&
+      lastOfSlots.get(replicaOf(task)) === found.lineage
+    )
+      return undefined
     if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
     // Of the replicas' volumes with one name, a further service gets one that is in use, or that its constraints allow.
     const { view } = this.#world
@@ -168,7 +182,11 @@ export class DataModel {
     if (found !== undefined && isExcused({ 'Services that name the same volume share its data': isShared }))
       return undefined
     const home = view.get('node', view.volumesNamed(name).find(({ isSecondary }) => isSecondary !== true)?.nodeId ?? '')
-    if (found !== undefined && home !== undefined && !nodeMeetsConstraints(task.spec?.placement?.constraints, home))
+    if (
+      found !== undefined &&
+      home !== undefined &&
+      isExcused({ 'constraints can select another': !nodeMeetsConstraints(task.spec?.placement?.constraints, home) })
+    )
       return undefined
     const mayHaveOwn = isExcused({
       'An additional replica may get [its own empty volume]': this.#mayHaveOwn.get(task.id)?.includes(name),

@@ -1,6 +1,9 @@
 import type { Content, Lineage } from './content.ts'
 
-/** An exception to the rule that a container gets the newest data: a person's command, or a failover. */
+/**
+ * An exception to the rule that a container gets the newest data. As guarantees.md says, "you choose the data" with
+ * `volume use`, a restored stack "starts on the data of its backup", and "Continuing from a copy loses later writes".
+ */
 export interface Permit {
   /** older: the lineages may continue from a copy. other: the data that their slots get may be any. */
   readonly allows: 'older' | 'other'

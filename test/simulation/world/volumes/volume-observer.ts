@@ -80,7 +80,7 @@ export class VolumeObserver implements Observer {
   }
 
   pending(): string | undefined {
-    const moving = this.#world.view.list('volume').find(({ move }) => move !== undefined && !move.byDrain)
+    const moving = this.#world.view.list('volume').find(({ move }) => move !== undefined)
     return moving && `volume ${volumeName(moving)} is being moved`
   }
 
@@ -149,11 +149,12 @@ export class VolumeObserver implements Observer {
       other.lineage === content.lineage &&
       (other.branch === content.branch
         ? other.count >= content.count
-        : volume === undefined && other.branch > content.branch)
+        : volume === undefined &&
+          isExcused({ 'Continuing from a copy loses later writes': other.branch > content.branch }))
     const isKept = [...this.#nodes].some(
       ([{ name }, { disk }]) => this.#world.view.get('node', name) !== undefined && disk.stored.some(replaces),
     )
-    if (!content.isNamed && !content.isBackedUp && !isKept)
+    if (!isExcused({ 'unless you name it': content.isNamed }) && !content.isBackedUp && !isKept)
       this.#world.violate(INVARIANT, `${host.name} deletes ${volume ?? 'a copy'}, the last place of ${content.title}`)
   }
 }
