@@ -43,6 +43,18 @@ function settleSuperseded(plan: ServicePlan, { dirty }: UpdateSlot): void {
 }
 
 /**
+ * Resolves outdated tasks that wait for the slot of a failed update, whose task may never serve or end. They give way
+ * to a rollback's task, and to one that they were meant to replace. A failed start-first version gives way to them.
+ */
+function settleWaiting(plan: ServicePlan, dirty: readonly Task[], current: Task): void {
+  const isRollback = plan.service.updateStatus?.state !== 'paused'
+  for (const task of dirty.filter(({ desiredState }) => desiredState === 'ready')) {
+    if (task.restart?.predecessorId === current.id || (isRollback && followsStop(task))) plan.gate.stopNow(task)
+    else if (!followsStop(current)) unblockPredecessor(plan, task, current)
+  }
+}
+
+/**
  * A start-first task blocks a predecessor that was itself waiting for an empty slot, as after a volume move. The
  * predecessor gets the slot, unless the task has started.
  */
@@ -81,10 +93,8 @@ function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): Ta
     return undefined
   }
   const successor = clean.find(isTaskServing) ?? kept
+  if (successor !== undefined && hasFailedUpdate(plan.service)) settleWaiting(plan, dirty, successor)
   if (successor === undefined || !occupiesSlot(plan.task(successor.id) ?? successor)) return undefined
-  // A rollback can make a task current again while its replacement waits for it. If it never serves, neither would end.
-  for (const task of hasFailedUpdate(plan.service) ? dirty : [])
-    if (task.desiredState === 'ready' && task.restart?.predecessorId === successor.id) plan.gate.stopNow(task)
   const spared = dirty.filter(task => !plan.gate.stopFor(task, successor))
   return isTaskServing(successor) ? spared.at(-1) : undefined
 }
