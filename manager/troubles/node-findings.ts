@@ -4,7 +4,7 @@ import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { PATCH_TIMEOUT_MS, readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
-import { isGoingDown } from '../../src/api/swarm/status-messages.ts'
+import { isGoingDown, RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
@@ -49,6 +49,12 @@ export function nodeFindings(
     ...ingressFindings(context, up),
     ...up.flatMap(node => clusterBackupFindings(node, reports.get(node.id)?.backupFailure || undefined)),
   ]
+}
+
+/** A restart is no trouble, but its node still counts as ready, although it follows no change meanwhile. */
+export function restartNote(nodes: readonly Node[]): string | undefined {
+  const names = nodes.filter(({ status }) => status?.message === RESTARTING).map(nodeName)
+  return names.length === 0 ? undefined : `Waiting for the daemon to restart on ${someNames(names)}.`
 }
 
 /** Ids of the node troubles that would explain why something cannot run on that node. */

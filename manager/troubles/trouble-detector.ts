@@ -12,7 +12,7 @@ import { CertificateFinder } from './certificate-findings.ts'
 import { CrashHistory, endedMs, isCrash, lastEnded } from './crash-history.ts'
 import { dataFindings } from './data-findings.ts'
 import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
-import { nodeFindings, type ManagerReachability } from './node-findings.ts'
+import { nodeFindings, restartNote, type ManagerReachability } from './node-findings.ts'
 import type { NodeReportCache } from './node-report-cache.ts'
 import { replicaFindings } from './replica-findings.ts'
 import { responseFindings } from './response-findings.ts'
@@ -102,7 +102,7 @@ export class TroubleDetector {
 
   count(view: StoreView, managers: readonly ManagerReachability[], leaderId: string): ClusterCounts {
     const [nodes, summaries, leader] = [view.list('node'), this.#summariesOf(view), view.get('node', leaderId)]
-    const note = openPortsNote(view.cluster(), nodes)
+    const note = restartNote(nodes) ?? openPortsNote(view.cluster(), nodes)
     const [backupNote] = this.#features.flatMap(feature => feature.protectionNote?.(view) ?? [])
     return {
       ...(note !== undefined && { note }),

@@ -106,6 +106,9 @@ test('a node whose containers are stopped after its daemon is down at once', asy
   await lab.lab('stop', '3')
   const { stdout } = await lab.dockerWith({ program: 'deploy/bin/shoal' }, 1, 'node', 'ls')
   assert.match(stdout, /h3 +Ready \(the daemon is restarting\)/)
+  const noted = async (): Promise<void> =>
+    assert.match((await lab.shoal(1, 'status')).stdout, /Waiting for the daemon to restart on h3/)
+  await eventually('status names the node', 30_000, () => noted().then(() => true))
   await lab.lab(
     ...['exec', '3', `${process.cwd()}/deploy/bin/shoal`, 'daemon', '--stop-containers'],
     ...['--data-root', `${folder}/data`, '--exec-root', `${folder}/exec`, '--cgroup-parent', `/${lab.name}-lab/h3`],
