@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process'
+import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import { ShoalError } from '../base/errors.ts'
 import { DEFAULT_HOST, type Endpoint } from './endpoint.ts'
@@ -27,7 +27,7 @@ export class SshConnection extends Duplex {
   constructor(endpoint: SshEndpoint) {
     super({ allowHalfOpen: true })
     this.#endpoint = endpoint
-    const child = spawn('ssh', endpoint.sshArguments ?? sshArguments(endpoint), { stdio: ['pipe', 'pipe', 'pipe'] })
+    const child = spawnSsh(endpoint.sshArguments ?? sshArguments(endpoint))
     this.#child = child
     child.stdout.on('data', (chunk: Buffer) => {
       this.#hasAnswered = true
@@ -91,6 +91,20 @@ export class SshConnection extends Duplex {
         `Does 'ssh ${host}' work without a password, and is docker or shoal there?`,
     )
   }
+}
+
+/**
+ * Starts an ssh that survives ctrl-C once it is logged in, because `run` needs the connection to forward the signal.
+ * A session of its own would do that too, but ssh could then not ask for a passphrase.
+ */
+function spawnSsh(args: readonly string[]): ChildProcessWithoutNullStreams {
+  if (process.platform === 'win32') return spawn('ssh', args)
+  const child = spawn('/bin/sh', ['-c', 'trap "" INT; exec ssh "$@"', 'sh', ...args])
+  const abortLogin = (): void => void child.kill()
+  const endLogin = (): void => void process.off('SIGINT', abortLogin)
+  process.once('SIGINT', abortLogin)
+  child.stdout.once('data', endLogin)
+  return child.once('close', endLogin)
 }
 
 /** The error has a socket's code, so that callers reconnect as they do over TCP. */

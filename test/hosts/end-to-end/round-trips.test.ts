@@ -112,3 +112,7 @@ test('exec fails if its output ends because ssh has failed or was killed', async
     assert.match(stderr, /the ssh connection to h1 was lost/)
   }
 })
+
+test('ssh survives the ctrl-C that run forwards through it', async () => {
+  assert.equal((await overSsh(['run', '--rm', 'busybox', 'true'], 'kill -INT $$; exec')).status, 0)
+})
