@@ -63,7 +63,7 @@ test("over TLS the daemon's certificate must name the host that the client conne
   await assert.rejects(ask('127.0.0.1'), /IP: 127\.0\.0\.1 is not in the cert's list/)
 })
 
-test('an upgraded connection has no unfinished write, which would abort HTTP/2, however early the answer is', async t => {
+test('an upgraded connection has no unfinished write, which would abort HTTP/2, after an early answer', async t => {
   const pair = Buffer.from(certificatePair('localhost'))
   const answer = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\nfirst'
   const server = createTlsServer({ cert: pair, key: pair }, socket => socket.resume().write(answer))
