@@ -165,7 +165,7 @@ function findStall(
   const firstTasks = plan.tasks().filter(({ restart }) => restart === undefined && plan.service.schedule === undefined)
   // Neither is a new reason for which a task lacks its addresses.
   const advancedAtMs = (task: Task): number =>
-    stateOf(task) === 'new' ? (task.meta?.createdAtMs ?? 0) : changedAtMs(task)
+    stateOf(task) === 'new' ? task.meta?.createdAtMs || plan.nowMs : changedAtMs(task)
   const progressMs = firstTasks.reduce((ms, task) => Math.max(ms, advancedAtMs(task)), rollout.startedAtMs)
   const timeout = missedTimeout(plan, progressMs)
   if (timeout === undefined) return undefined
