@@ -43,6 +43,12 @@ export class PreviewObserver implements Observer {
 
   async atRest(): Promise<void> {
     const { view } = this.#world
+    const tasks = view
+      .list('task')
+      .filter(
+        ({ nodeId }) =>
+          !isExcused({ "A down node's task records stay": view.get('node', nodeId)?.status?.state === 'down' }),
+      )
     for (const [id, stack] of this.#stacks) {
       // A preview stays, without its services, while a cluster volume uses one of its secrets.
       const isUsed = (secret: Secret): boolean =>
@@ -58,7 +64,7 @@ export class PreviewObserver implements Observer {
         ...(['service', 'network', 'secret', 'config'] as const).flatMap(kind =>
           view.list(kind).flatMap(each => (stackOf(each.spec?.annotations) === stack ? nameOf(each) : [])),
         ),
-        ...view.list('task').flatMap(task => (stackOf(task.serviceAnnotations) === stack ? 'a task' : [])),
+        ...tasks.flatMap(task => (stackOf(task.serviceAnnotations) === stack ? 'a task' : [])),
         ...view.list('volume').flatMap(volume => (nameOf(volume).includes(id) ? nameOf(volume) : [])),
         ...imagesOf(view).flatMap(({ repository }) => (repository.includes(id) ? repository : [])),
         ...(view.get('stack', stack) === undefined ? [] : ['its revisions']),
