@@ -121,9 +121,7 @@ export class StopObserver implements Observer {
     if (!this.#hasServed(task, config.monitorMs + REPORT_MS) || others.some(other => this.#canReplace(other, config)))
       return undefined
     const successors = others.filter(other => slotOf(other) === slotOf(task))
-    const makesRoom =
-      successors.length > 0 &&
-      isExcused({ 'no more than `parallelism` at a time': mustMakeRoom(service, task, successors) })
+    const makesRoom = successors.length > 0 && mustMakeRoom(service, task, successors)
     // The update of a global service can try its version only on nodes that are not paused.
     const isOnly = others.every(other => slotOf(other) === slotOf(task) || isOnPausedNode(view, other))
     const isSameVersion = successors.every(other => taskImageOf(other) === taskImageOf(task))
@@ -143,7 +141,8 @@ export class StopObserver implements Observer {
     const known = [...(this.#interrupted.get(service.id) ?? [])].filter(slot => slots.has(slot))
     const interrupted = new Set([...known, slotOf(task)])
     this.#interrupted.set(service.id, interrupted)
-    const allowed = mustMakeRoom(service, task, successors) ? rolloutOf(service).parallelism || Infinity : 0
+    const mayStop = isExcused({ 'no more than `parallelism` at a time': mustMakeRoom(service, task, successors) })
+    const allowed = mayStop ? rolloutOf(service).parallelism || Infinity : 0
     if (interrupted.size <= allowed) return undefined
     return `${interrupted.size} replicas are stopped at once, and its settings allow ${allowed}`
   }
