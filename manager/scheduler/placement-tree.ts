@@ -10,6 +10,8 @@ export interface PlacementGroup {
   readonly key: string
   /** The nodes that have fetched the image for these tasks. */
   readonly prepared?: ReadonlySet<string>
+  /** By node id: the number of the service's tasks that run only until their successors do. */
+  readonly outgoing: ReadonlyMap<string, number>
 }
 
 /** One placement preference, which divides the nodes into branches. */
@@ -29,14 +31,16 @@ interface Candidate {
   readonly avoidance: number
   /** 1 or 0. */
   readonly prepared: number
-  /** Number of the service's tasks. */
+  readonly outgoing: number
+  /** Number of the service's tasks, without the outgoing ones. */
   tasks: number
 }
 
 /**
  * Chooses the node for the next task of a group. Each placement preference is a level of branches by label value, which
  * spreads the service's tasks over its branches or fills a preferred one first. Within the last level it takes the node
- * with the fewest tasks of the service, then one that has fetched their image, then the fewest tasks in all.
+ * with the fewest tasks of the service, then one that has fetched their image, then the fewest tasks in all. Outgoing
+ * tasks only break ties, so that the replicas are evenly spread once those have stopped.
  */
 export class PlacementTree {
   readonly #branches: PlacementTree[]
@@ -45,17 +49,23 @@ export class PlacementTree {
   /** Whether a preferred branch comes before the others. */
   #prefersFirst: boolean
   #tasks: number
+  readonly #outgoing: number
 
   constructor(loads: readonly NodeLoad[], levels: readonly TreeLevel[], group: PlacementGroup) {
     const [level, ...below] = levels
-    const candidates = loads.map(load => ({
-      load,
-      avoidance: avoidance(load, group.key),
-      prepared: Number(group.prepared?.has(load.node.id) === true),
-      tasks: load.tasksOfService(group.serviceId),
-    }))
+    const candidates = loads.map(load => {
+      const outgoing = group.outgoing.get(load.node.id) ?? 0
+      return {
+        load,
+        avoidance: avoidance(load, group.key),
+        prepared: Number(group.prepared?.has(load.node.id) === true),
+        outgoing,
+        tasks: load.tasksOfService(group.serviceId) - outgoing,
+      }
+    })
     this.#serviceId = group.serviceId
     this.#tasks = candidates.reduce((sum, { tasks }) => sum + tasks, 0)
+    this.#outgoing = candidates.reduce((sum, { outgoing }) => sum + outgoing, 0)
     const parts = level === undefined ? new Map<string, NodeLoad[]>() : partition(loads, level, group.key)
     const preferred = parts.get(level?.preferred ?? '')
     this.#prefersFirst = level?.preferred !== undefined && preferred !== undefined
@@ -81,7 +91,9 @@ export class PlacementTree {
     while (this.#branches.length > 0) {
       const next = this.#prefersFirst
         ? (this.#branches[0] as PlacementTree)
-        : this.#branches.reduce((best, branch) => (branch.#tasks < best.#tasks ? branch : best))
+        : this.#branches.reduce((best, branch) =>
+            (branch.#tasks - best.#tasks || branch.#outgoing - best.#outgoing) < 0 ? branch : best,
+          )
       const load = next.placeNext(isFit, place)
       if (load !== undefined) return load
       this.#branches.splice(this.#branches.indexOf(next), 1)
@@ -98,7 +110,7 @@ export class PlacementTree {
         continue
       }
       place(load)
-      first.tasks = load.tasksOfService(this.#serviceId)
+      first.tasks = load.tasksOfService(this.#serviceId) - first.outgoing
       this.#heap.sink()
       return load
     }
@@ -110,6 +122,7 @@ function isBetter(a: Candidate, b: Candidate): boolean {
   return (
     (a.avoidance - b.avoidance ||
       a.tasks - b.tasks ||
+      a.outgoing - b.outgoing ||
       b.prepared - a.prepared ||
       a.load.tasksTotal - b.load.tasksTotal) < 0
   )

@@ -302,6 +302,30 @@ test('the second of two start-first replacements waits for the place that the fi
   )
 })
 
+for (const [across, preferences] of [
+  ['nodes', []],
+  ['zones', [{ spreadDescriptor: 'node.labels.zone' }]],
+] as const)
+  test(`a start-first update keeps the replicas spread across ${across}`, async () => {
+    const nodes = ['a', 'b'].map(id => labelled(id, { zone: id }))
+    const old = (slot: number, nodeId: string): Draft<StoreObject> =>
+      task(`old${slot}`, {}, at('running', nodeId, { slot }))
+    const next = (slot: number, rest: Draft<Task> = {}): Draft<StoreObject> => {
+      const restart = { predecessorId: `old${slot}`, byUpdate: true }
+      return task(`new${slot}`, { placement: { preferences } }, { slot, specVersion: 2, restart, ...rest })
+    }
+    for (const [here, there] of [
+      ['a', 'b'],
+      ['b', 'a'],
+    ] as const) {
+      assert.deepEqual(await outcome(...nodes, old(1, here), old(2, there), next(1)), { [here]: 1 })
+      const four = [old(1, here), old(2, here), old(3, there), old(4, there)]
+      assert.deepEqual(await outcome(...nodes, ...four, next(1), next(2)), { [here]: 2 })
+      assert.deepEqual(await outcome(...nodes, ...four, next(1, at('starting', here)), next(2)), { [here]: 1 })
+      assert.deepEqual(await outcome(...nodes, old(1, here), next(1)), { [there]: 1 }, 'a free node comes first')
+    }
+  })
+
 test("a node's label excludes tasks that need more powers than it allows", async () => {
   const careful = labelled('a', { 'shoal.allow': 'devices' })
   const asking = (host: Draft<HostSettings>): Draft<StoreObject>[] => many(1, { container: { host } })

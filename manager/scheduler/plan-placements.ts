@@ -7,7 +7,13 @@ import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { hasOwnClusterVolumes } from './cluster-volume-filter.ts'
-import { createExclusionCheck, predecessorsOf, preparedNodes, type Predecessors } from './predecessors.ts'
+import {
+  countOutgoing,
+  createExclusionCheck,
+  predecessorsOf,
+  preparedNodes,
+  type Predecessors,
+} from './predecessors.ts'
 import type { Filter, Surroundings } from './filter.ts'
 import { createFilters, explain, isFit, type Explanation } from './filters.ts'
 import { groupKey, loadsOf } from './loads.ts'
@@ -249,6 +255,8 @@ class Run implements Disposable {
       serviceId: task.serviceId,
       key: groupKey(task),
       prepared,
+      // Counting reads all tasks of the service, which is wasted on each task that only its volume's node can take.
+      outgoing: fit.length > 1 ? countOutgoing(this.#surroundings.view, task) : new Map(),
     })
   }
 

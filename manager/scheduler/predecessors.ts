@@ -8,7 +8,7 @@ import { CLUSTER_VOLUME_FILTER } from './cluster-volume-filter.ts'
 import type { ClusterVolumeUsage } from './cluster-volume-usage.ts'
 import type { Filter } from './filter.ts'
 import { isFit } from './filters.ts'
-import type { NodeLoad } from './node-load.ts'
+import { addTo, type NodeLoad } from './node-load.ts'
 
 /** Filters for what a task holds exclusively, so that its successor has to wait for it to stop. */
 const EXCLUSIVE_FILTERS: ReadonlySet<string> = new Set(['host-ports', 'max-replicas', 'gpus'])
@@ -44,6 +44,20 @@ export function predecessorsOf(view: StoreView, pending: readonly Task[]): Prede
     return placed?.find(isTaskDesired) ?? placed?.[0]
   }
   return new Map(pending.flatMap(task => [find(task) ?? []].flat().map(old => [task.id, old])))
+}
+
+/** By node id: the number of old tasks with a start-first successor. Empty unless `task` is such a successor. */
+export function countOutgoing(view: StoreView, task: Task): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>()
+  if (!startsFirst(task)) return counts
+  const desired = view.tasksOfService(task.serviceId).filter(isTaskDesired)
+  const replaced = new Set(desired.filter(startsFirst).map(({ restart }) => restart?.predecessorId))
+  for (const old of desired) if (replaced.has(old.id) && occupiesNode(old)) addTo(counts, old.nodeId, 1)
+  return counts
+}
+
+function startsFirst({ restart }: Task): boolean {
+  return restart?.byUpdate === true && !restart.waitForPredecessor
 }
 
 /**

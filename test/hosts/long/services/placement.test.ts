@@ -75,6 +75,17 @@ test('constraints on service.name place services beside and away from each other
   await lab.ok(1, 'stack', 'rm', 'shop')
 })
 
+test('a start-first update leaves one replica on each node, although one node is busier', async () => {
+  await create('busy', '--replicas', '3', '--constraint', 'node.hostname == h1')
+  await create('pair', '--replicas', '2', '--update-order', 'start-first', '--update-monitor', '1s')
+  assert.equal(await nodesOf('pair', 2), 'h1 h2')
+  for (const version of [2, 3]) {
+    await lab.ok(1, 'service', 'update', '--quiet', '--env-add', `VERSION=${version}`, 'pair')
+    assert.equal(await nodesOf('pair', 2), 'h1 h2')
+  }
+  await lab.ok(1, 'service', 'rm', 'busy', 'pair')
+})
+
 test('shoal task why lists the reasons of a waiting task node by node, on every manager', async () => {
   await create('greedy', '--reserve-memory', '900g', '--constraint', 'node.labels.zone == a')
   assert.match(await errorOf('greedy'), /^"?no suitable node \(insufficient resources on 2 nodes\)"?$/)
