@@ -1,5 +1,6 @@
 import koffi from 'koffi'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { isAtLeast } from '../../../src/base/host-needs.ts'
 import { howToInstall } from '../host-programs.ts'
 import type { NetnsPath } from '../netns.ts'
 import type { Nft, NftObject } from '../nft.ts'
@@ -7,9 +8,13 @@ import { LowDescriptors } from './low-descriptors.ts'
 import type { NetworkLibc } from './network-libc.ts'
 import { watchRules } from './nft-events.ts'
 import { ForeignSets } from './nft-foreign-sets.ts'
+import { readTables, type KernelTable } from './nft-netlink.ts'
 
 /** nftables/libnftables.h: NFT_CTX_OUTPUT_JSON, _TERSE */
 const AS_JSON = (1 << 4) | (1 << 11)
+/** Earlier versions use freed memory when they print a table with one flag as JSON, which can abort the daemon. */
+const PRINTS_FLAGS_SINCE = '1.1.0'
+const PRINTS_TABLES = /^list (tables|ruleset|table (.+))$/
 
 /**
  * nftables through libnftables.so.1 (package libnftables1). Each call has a context of its own, which stays in the
@@ -30,6 +35,7 @@ export class LinuxNft implements Nft {
   readonly #output: (context: unknown) => string | null
   readonly #error: (context: unknown) => string | null
   #last: Promise<unknown> = Promise.resolve()
+  #metainfo: NftObject['metainfo']
 
   constructor(libc: NetworkLibc) {
     this.#libc = libc
@@ -50,12 +56,41 @@ export class LinuxNft implements Nft {
   }
 
   async list(netns: NetnsPath, command: string): Promise<readonly NftObject[]> {
-    const text = await this.#inTurn(netns, command, AS_JSON)
-    return text === '' ? [] : (JSON.parse(text) as { readonly nftables: readonly NftObject[] }).nftables
+    const [, subject, only] = PRINTS_TABLES.exec(command.trim()) ?? []
+    if (subject === undefined) return this.#listAsJson(netns, command)
+    const metainfo = (this.#metainfo ??= (await this.#listAsJson(netns, 'list chains\n'))[0]?.metainfo)
+    if (metainfo === undefined || isAtLeast(metainfo.version, PRINTS_FLAGS_SINCE))
+      return this.#listAsJson(netns, command)
+    // The tables must show the effect of earlier calls.
+    await this.#last
+    const tables = readTables(this.#libc, netns).filter(
+      ({ family, name }) => only === undefined || only === `${family} ${name}`,
+    )
+    if (subject === 'tables') return [{ metainfo }, ...tables.map(table => ({ table }))]
+    if (!tables.some(({ hasFlags }) => hasFlags)) return this.#listAsJson(netns, command)
+    const parts = await Promise.all(tables.map(async table => this.#listTable(netns, table)))
+    return [{ metainfo }, ...parts.flat().filter(object => object.metainfo === undefined)]
   }
 
   watch(changed: () => void): Disposable {
     return watchRules(this.#libc, changed)
+  }
+
+  /** Lists a table with flags chain by chain. The commands are JSON, in which other programs' names need no quoting. */
+  async #listTable(netns: NetnsPath, table: KernelTable): Promise<readonly NftObject[]> {
+    const { family, name } = table
+    const list = async (what: object): Promise<readonly NftObject[]> =>
+      this.#listAsJson(netns, JSON.stringify({ nftables: [{ list: what }] }))
+    if (!table.hasFlags) return list({ table: { family, name } })
+    const parts: (readonly NftObject[])[] = [[{ table }]]
+    for (const { chain } of await this.#listAsJson(netns, `list chains ${family}\n`))
+      if (chain?.table === name) parts.push(await list({ chain: { family, table: name, name: chain.name } }))
+    return parts.flat()
+  }
+
+  async #listAsJson(netns: NetnsPath, command: string): Promise<readonly NftObject[]> {
+    const text = await this.#inTurn(netns, command, AS_JSON)
+    return text === '' ? [] : (JSON.parse(text) as { readonly nftables: readonly NftObject[] }).nftables
   }
 
   #inTurn(netns: NetnsPath, commands: string, flags: number): Promise<string> {

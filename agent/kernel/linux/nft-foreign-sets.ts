@@ -1,16 +1,12 @@
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { runProgram } from '../../../src/system/run-program.ts'
 import type { NetnsPath } from '../netns.ts'
-import { parseAttributes, readText } from './netlink-message.ts'
-import { NetlinkSocket } from './netlink-socket.ts'
+import { readText } from './netlink-message.ts'
 import type { NetworkLibc } from './network-libc.ts'
+import { dumpObjects, type DumpedObject } from './nft-netlink.ts'
 
-/** linux/netfilter/nfnetlink.h, nf_tables.h */
-const NETLINK_NETFILTER = 12
-const GET_SETS = (10 << 8) | 10
-const NFGENMSG_BYTES = 4
+/** linux/netfilter/nf_tables.h */
 const SET = { table: 1, name: 2, userData: 13 }
-const FAMILIES: Readonly<Record<number, string>> = { 1: 'inet', 2: 'ip', 3: 'arp', 5: 'netdev', 7: 'bridge', 10: 'ip6' }
 /** User data types (libnftnl/udata.h) of a set's key and value expressions, and of the expression kind inside each. */
 const TYPEOF = [3, 4]
 const TYPEOF_KIND = 0
@@ -67,16 +63,12 @@ export class ForeignSets {
   }
 
   #unprobedSets(netns: NetnsPath): readonly DescribedSet[] {
-    let socket: NetlinkSocket | undefined
     try {
-      socket = this.#libc.inside(netns, () => new NetlinkSocket(this.#libc, NETLINK_NETFILTER))
-      const sets = socket.dump(GET_SETS, Buffer.alloc(NFGENMSG_BYTES))
+      const sets = dumpObjects(this.#libc, netns, 'sets')
       return sets.flatMap(describe).filter(({ kind }) => !this.#readableKinds.has(kind))
     } catch {
       // No nftables, or no such namespace: the nftables call that follows this check reports the error.
       return []
-    } finally {
-      socket?.closeLater()
     }
   }
 
@@ -95,10 +87,9 @@ export class ForeignSets {
   }
 }
 
-function describe(body: Buffer): readonly DescribedSet[] {
-  const attributes = parseAttributes(body.subarray(NFGENMSG_BYTES))
+function describe({ family, attributes }: DumpedObject): readonly DescribedSet[] {
   const [table, set] = [SET.table, SET.name].map(type => readText(attributes.get(type) ?? Buffer.alloc(0)))
-  const name = `set ${set} of table ${FAMILIES[body.readUInt8(0)] ?? ''} ${table}`
+  const name = `set ${set} of table ${family} ${table}`
   const userData = parseUserData(attributes.get(SET.userData))
   return TYPEOF.flatMap(type => {
     const kind = parseUserData(userData.get(type)).get(TYPEOF_KIND)

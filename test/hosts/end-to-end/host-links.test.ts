@@ -36,6 +36,24 @@ test('rules change in a process that has a single free descriptor below 1024', a
   assert.match(await nft.run(netns, 'list tables'), /crowded/)
 })
 
+test('a table with a flag is listed whole, which corrupts the memory of libnftables before 1.1.0', async () => {
+  const { nft } = createLinuxNetworkKernel()
+  const netns = '/run/netns/shoallinks-h2'
+  await nft.run(netns, 'flush ruleset; table ip plain { chain a { accept; }; }')
+  await nft.run(netns, 'table inet asleep { flags dormant; chain b { accept; }; chain c { drop; }; }')
+  const names = async (command: string): Promise<string> =>
+    (await nft.list(netns, command))
+      .flatMap(({ table, chain, rule }) => table?.name ?? chain?.name ?? rule?.expr.flatMap(Object.keys) ?? [])
+      .sort()
+      .join(' ')
+  // The corruption takes some rounds to abort the process.
+  for (let round = 0; round < 30; round++) {
+    assert.equal(await names('list tables\n'), 'asleep plain')
+    assert.equal(await names('list table inet asleep\n'), 'accept asleep b c drop')
+    assert.equal(await names('list ruleset\n'), 'a accept accept asleep b c drop plain')
+  }
+})
+
 interface Details {
   readonly NetworkSettings: {
     readonly Networks: Readonly<
