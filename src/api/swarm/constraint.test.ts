@@ -82,6 +82,7 @@ test('the error for a malformed constraint names it', () => {
   assert.equal(messageOf('node.id==a,b'), "value 'a,b' is invalid")
   assert.equal(messageOf('node.role=worker'), 'constraint expected one operator from ==, !=')
   assert.match(messageOf('node.label.zone in (a)'), /^key 'node.label.zone' is unknown/)
+  assert.match(messageOf('node.labels.zone == "a"'), /^value '"a"' is invalid: .* without quotes$/)
   assert.match(messageOf('node.labels.zone in a, b'), /^list 'a, b' is invalid: in takes values in parentheses/)
   assert.match(messageOf('node.labels.zone not in (a,,b)'), /^list '\(a,,b\)' is invalid/)
   assert.match(messageOf('node.labels.disk >= big'), /^value 'big' is invalid: >= takes a number/)

@@ -79,6 +79,7 @@ function parseDocker(text: string): Parsed | undefined {
   const key = text.slice(0, at).trim()
   const value = text.slice(at + operator.length).trim()
   if (!KEY.test(key)) throw malformed(`key '${key}' is invalid`)
+  if (/^["']/.test(value)) throw malformed(`value '${value}' is invalid: a constraint takes its value without quotes`)
   if (!VALUE.test(value)) throw malformed(`value '${value}' is invalid`)
   return { key, operator, values: [value] }
 }
