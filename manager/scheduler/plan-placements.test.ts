@@ -302,6 +302,20 @@ test('the second of two start-first replacements waits for the place that the fi
   )
 })
 
+test('a start-first task does not wait for a place that a superseded update would have freed', async () => {
+  const limited: Draft<TaskSpec> = { placement: { replicasMax: 1 } }
+  const superseded = { predecessorId: 'a2', byUpdate: true, updateStartedAtMs: NOW_MS - 1000 }
+  const view = await viewOf(
+    ...['n1', 'n2', 'n3'].map(id => node(id)),
+    task('b1', limited, at('running', 'n1', { slot: 1 })),
+    task('a2', limited, at('running', 'n2', { slot: 2 })),
+    task('b2', limited, at('running', 'n3', { slot: 2, restart: superseded })),
+    task('c1', limited, { slot: 1, restart: { predecessorId: 'b1', byUpdate: true } }),
+  )
+  const [placement] = planPlacements(view, NOW_MS).placements
+  assert.equal(placement?.kind === 'explain' && placement.excludesPredecessor, true)
+})
+
 for (const [across, preferences] of [
   ['nodes', []],
   ['zones', [{ spreadDescriptor: 'node.labels.zone' }]],

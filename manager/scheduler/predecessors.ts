@@ -104,7 +104,10 @@ function leavingTasks(serviceId: string, { view, placed }: ExclusionContext): re
   const tasks = view.tasksOfService(serviceId).filter(task => !isTerminal(stateOf(task)))
   const successors = tasks.filter(task => task.nodeId !== '' && isTaskDesired(task))
   for (const [, task] of placed) if (task.serviceId === serviceId) successors.push(task)
-  const replaced = new Set(successors.map(({ restart }) => restart?.predecessorId))
+  // A superseded update frees no place: its old tasks may stay until the current update reaches their slots.
+  const startedAtMs = view.get('service', serviceId)?.updateStatus?.startedAtMs ?? 0
+  const current = successors.filter(({ restart }) => !restart?.byUpdate || restart.updateStartedAtMs === startedAtMs)
+  const replaced = new Set(current.map(({ restart }) => restart?.predecessorId))
   return tasks.filter(task => !isTaskDesired(task) || replaced.has(task.id))
 }
 

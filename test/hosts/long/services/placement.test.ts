@@ -138,3 +138,16 @@ test('shoal.rebalance moves tasks to a node that joins, and no replica is missin
   )
   await lab.ok(1, 'service', 'rm', 'even', 'still')
 })
+
+test('an update completes although the one that it supersedes has taken the only free node', async () => {
+  const options = ['--replicas-max-per-node', '1', '--update-order', 'start-first', '--update-monitor', '5m']
+  await create('tight', '--replicas', '2', ...options)
+  await nodesOf('tight', 2)
+  await lab.ok(1, 'service', 'update', '-d', '--env-add', 'VERSION=2', 'tight')
+  await eventually('both replicas have a new task, and an old one is on standby', 30_000, async () => {
+    const states = await lab.ok(1, 'service', 'ps', '--format', '{{.CurrentState}}', 'tight')
+    return (states.includes('Shutdown') && states.match(/Running/g)?.length === 3) || undefined
+  })
+  await lab.ok(1, 'service', 'update', '--quiet', '--update-monitor', '1s', '--env-add', 'VERSION=3', 'tight')
+  assert.equal(await lab.ok(1, 'service', 'inspect', '--format', '{{.UpdateStatus.State}}', 'tight'), 'completed')
+})
