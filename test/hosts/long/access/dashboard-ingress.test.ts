@@ -158,9 +158,11 @@ test('no service gets a path of its name, and neither a task nor a host reaches 
   const addresses = (await inProxy('ip', '-4', '-o', 'addr')).match(/(?<=inet )[\d.]+/g) ?? []
   const connects = async (address: string, port: number): Promise<boolean> =>
     (await lab.docker(1, 'exec', 'web.1', 'sh', '-c', `nc -w 2 ${address} ${port} </dev/null`)).status === 0
-  const reachable = await Promise.all(addresses.map(async address => connects(address, 443)))
-  assert.ok(reachable.includes(true), `the task reaches the proxy at one of ${addresses.join(', ')}`)
-  for (const address of addresses) assert.equal(await connects(address, DASHBOARD_PORT), false, address)
+  const hostAddress = `10.99.0.${WORKER}`
+  assert.ok(await connects(hostAddress, 443), 'the task reaches the proxy as any client does')
+  assert.notDeepEqual(addresses, [])
+  for (const address of [hostAddress, ...addresses])
+    assert.equal(await connects(address, DASHBOARD_PORT), false, address)
   assert.match(
     await inProxy('ss', '-Hltn', `sport = ${DASHBOARD_PORT}`),
     /^LISTEN +\d+ +\d+ +127\.0\.0\.1:\d+ +\S+\s*$/,
