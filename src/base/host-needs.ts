@@ -86,6 +86,23 @@ export function packagesFor(family: Family, need: Need): readonly string[] {
   return [...new Set(Object.values(PROGRAMS).flatMap(row => (row.need === need ? (row[family] ?? []) : [])))].sort()
 }
 
+/** Every Debian system has them, and its policy forbids naming them. */
+const ESSENTIAL = ['findutils', 'grep', 'util-linux']
+
+/**
+ * What Shoal's package depends on, in the family's syntax. Either runtime will do, since a package is removed with its
+ * dependencies, and Docker's containerd.io takes the place of runc. It provides no version, so none is asked for.
+ */
+export function dependenciesFor(family: Family): readonly string[] {
+  const [runtimes, required] = [packagesFor(family, 'runtime'), packagesFor(family, 'required')]
+  if (family === 'dnf') {
+    const base = ['ca-certificates', `glibc >= ${LEAST_GLIBC}`, 'libgcc', 'libstdc++', 'systemd']
+    return [...base, `(${runtimes.join(' or ')})`, ...required]
+  }
+  const base = ['adduser', 'ca-certificates', `libc6 (>= ${LEAST_GLIBC})`, 'libgcc-s1', 'libstdc++6', 'netbase']
+  return [...base, runtimes.join(' | '), ...required.filter(name => !ESSENTIAL.includes(name))]
+}
+
 /** The command that installs packages, or upgrades them. */
 export function installCommand(family: Family, ...packages: readonly string[]): string {
   return `${family === 'apt' ? 'apt-get' : 'dnf'} install ${packages.join(' ')}`

@@ -9,7 +9,7 @@ Summary: Container engine and cluster orchestrator for the docker command
 License: Apache-2.0
 Packager: @maintainer@
 AutoReqProv: no
-Requires: ca-certificates, glibc >= @glibc@, libgcc, libstdc++, systemd, @runtime@, @required@
+Requires: @depends@
 Requires(pre): shadow-utils
 Recommends: @recommended@
 

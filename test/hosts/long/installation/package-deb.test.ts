@@ -114,21 +114,17 @@ const LIFE = `
   mkdir -p /var/lib/shoal/volumes; echo "{}" >/etc/shoal/daemon.json
   dpkg -i --force-depends /root/shoal.deb; test -d /var/lib/shoal/volumes
   dpkg -r shoal; test -d /var/lib/shoal/volumes; test -e /etc/shoal/daemon.json; ! test -e /usr/lib/shoal
-  dpkg -P shoal; ! test -e /var/lib/shoal; ! test -e /etc/shoal; getent group docker
+  dpkg -P shoal; test -d /var/lib/shoal/volumes; test -e /etc/shoal/daemon.json; getent group docker
   find /etc /usr/lib /var/lib -xdev -name "shoal*.service" -o -name "shoal.*.dsh-also" | grep . && exit 1
   echo purged`
 
-test(
-  'the Debian package can be installed, upgraded, removed and purged, and only a purge takes data',
-  { skip },
-  async () => {
-    const said = await inCopy(LIFE)
-    assert.match(said, /export DOCKER_HOST=unix:\/\/\/run\/shoal\.sock/)
-    assert.equal(said.match(/Shoal is installed/g)?.length, 1, 'an upgrade says nothing')
-    assert.doesNotMatch(said, /could not be stopped/)
-    assert.match(said, /purged\n$/)
-  },
-)
+test('the Debian package can be installed, upgraded, removed and purged, and its data stays', { skip }, async () => {
+  const said = await inCopy(LIFE)
+  assert.match(said, /export DOCKER_HOST=unix:\/\/\/run\/shoal\.sock/)
+  assert.equal(said.match(/Shoal is installed/g)?.length, 1, 'an upgrade says nothing')
+  assert.doesNotMatch(said, /could not be stopped/)
+  assert.match(said, /volumes, images and cluster state remain in \/var\/lib\/shoal[^]*purged\n$/)
+})
 
 test('the scripts of machine add install the package once, find it, and pack it again', { skip }, async () => {
   const step = (script: string, ...values: readonly (string | number)[]): string =>
