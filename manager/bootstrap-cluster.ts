@@ -3,6 +3,7 @@ import { keepExposure } from '../src/api/swarm/http/traefik/exposure.ts'
 import { defaultClusterSpec } from '../src/api/swarm/default-cluster-spec.ts'
 import type { ClusterSpec, NodeAvailability } from '../src/api/generated/specs.ts'
 import { parseJoinToken } from '../src/ca/join-token.ts'
+import { DEFAULT_POOL } from '../src/base/address-pool.ts'
 import { createId } from '../src/base/ids.ts'
 import type { Random } from '../src/base/random.ts'
 import { withEncryption } from './control/encrypt-network.ts'
@@ -29,7 +30,6 @@ export interface ManagerBootstrap {
   readonly hasIpv6?: boolean
 }
 
-const POOL_DEFAULT = ['10.0.0.0/8']
 const SUBNET_SIZE_DEFAULT = 24
 const DATA_PATH_PORT_DEFAULT = 4789
 
@@ -62,7 +62,7 @@ export async function bootstrapCluster(
           joinTokens: { worker: bootstrap.workerToken, manager: bootstrap.managerToken },
         },
         unlockKey: bootstrap.unlockKey ?? '',
-        addressPool: bootstrap.addressPool.length > 0 ? bootstrap.addressPool : POOL_DEFAULT,
+        addressPool: bootstrap.addressPool.length > 0 ? bootstrap.addressPool : [DEFAULT_POOL],
         subnetSize: bootstrap.subnetSize || SUBNET_SIZE_DEFAULT,
         dataPathPort: bootstrap.dataPathPort || DATA_PATH_PORT_DEFAULT,
         beganClosed: true,

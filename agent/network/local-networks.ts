@@ -1,6 +1,7 @@
 import type { EndpointSettings, Network, NetworkCreateRequest } from '../../src/api/engine/engine-json.ts'
 import type { NetworkExamination, NetworkExaminationRequest } from '../../src/api/engine/network-examination.ts'
 import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.ts'
+import type { HostSubnets } from '../../src/base/address-pool.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -210,6 +211,10 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
 
   encryption(): HostEncryption {
     return this.#parts.overlays.encryption()
+  }
+
+  hostSubnets(): HostSubnets {
+    return this.#parts.registry.hostSubnets()
   }
 
   pathMtu(): number | undefined {

@@ -13,7 +13,8 @@ import { bridgeSettings } from './bridge/bridge-settings.ts'
 import { defaultBridgeLink, hasContainers } from './bridge/default-bridge-link.ts'
 import { defaultBridgeSettings, type DefaultBridgeOptions } from './bridge/default-bridge.ts'
 import type { HostFirewall } from './bridge/host-firewall.ts'
-import { hostSubnets, type HostSubnets } from './addresses/host-subnets.ts'
+import type { HostSubnets } from '../../src/base/address-pool.ts'
+import { hostSubnets } from './addresses/host-subnets.ts'
 import type { AddressPoolOption } from './addresses/ipam.ts'
 import type { SubnetSettings } from './addresses/network-pools.ts'
 import type { BridgeSettings, GatewayNeeds, NetworkRecord } from './network-records.ts'
@@ -166,7 +167,7 @@ export class NetworkRegistry {
       {
         pools: this.#pools(),
         networks: this.records().flatMap(subnetsOf),
-        host: this.#hostSubnets(this.bridges().map(bridge => bridge.name)),
+        host: this.hostSubnets(this.bridges().map(bridge => bridge.name)),
       },
     )
     if (ipv6 === undefined) return
@@ -248,7 +249,7 @@ export class NetworkRegistry {
     if (base.configOnly) return { ...base, driver: 'null', ipam: ipamOf(request, []) }
     const pools = this.#pools()
     const links = this.#kernel.links.names(undefined)
-    const host = this.#hostSubnets(this.bridges().map(bridge => bridge.name))
+    const host = this.hostSubnets(this.bridges().map(bridge => bridge.name))
     const taken = this.records().flatMap(subnetsOf)
     if (request.Driver === 'macvlan' || request.Driver === 'ipvlan') {
       const shared = sharedLinkSettings(request, id, { pools, networks: taken, host, links, records: this.records() })
@@ -348,7 +349,7 @@ export class NetworkRegistry {
       pools: this.#defaults.pools,
       taken: others.flatMap(subnetsOf),
       ula: this.#ula(),
-      host: name => this.#hostSubnets([name, ...others.flatMap(record => record.bridge?.name ?? [])]),
+      host: name => this.hostSubnets([name, ...others.flatMap(record => record.bridge?.name ?? [])]),
       warn: message => this.#logger.warn(message),
     })
     const place = { bridge: bridge.name, subnet: bridge.subnet }
@@ -358,7 +359,8 @@ export class NetworkRegistry {
     return bridge
   }
 
-  #hostSubnets(ours: readonly string[]): HostSubnets {
+  /** @param ours bridges to leave out */
+  hostSubnets(ours: readonly string[] = []): HostSubnets {
     const own = new Set(ours)
     return hostSubnets(this.#kernel, { nameservers: this.#nameservers(), isOurs: link => own.has(link) })
   }

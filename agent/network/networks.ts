@@ -2,6 +2,7 @@ import type { EndpointSettings, EventMessage, Network, NetworkCreateRequest } fr
 import type { Filters } from '../../src/api/engine/filters.ts'
 import type { NetworkExamination, NetworkExaminationRequest } from '../../src/api/engine/network-examination.ts'
 import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.ts'
+import type { HostSubnets } from '../../src/base/address-pool.ts'
 
 /** Networks of this host with the Engine API's types: local ones and those of the cluster. */
 export interface Networks {
@@ -26,6 +27,8 @@ export interface Networks {
   overlayRevisions(): ReadonlyMap<string, number>
   /** Public keys of this host for encrypted overlays. Absent: not supported. */
   encryption?(): HostEncryption
+  /** The subnets that this host uses, with those of its bridges. */
+  hostSubnets?(): HostSubnets
   /** Smallest path MTU to the other hosts of the overlays; undefined if there are none. */
   pathMtu?(): number | undefined
   /** Warnings for `docker info` about problems that cut containers off. */

@@ -1,3 +1,4 @@
+import { DEFAULT_POOL } from '../../src/base/address-pool.ts'
 import {
   doIpv4BlocksOverlap,
   formatIpv4,
@@ -14,7 +15,6 @@ const VNI_MIN = 4096
 const VNI_MAX = 2 ** 24 - 1
 const VNI_COUNT = VNI_MAX - VNI_MIN + 1
 const VNI_OPTION = 'com.docker.network.driver.overlay.vxlanid_list'
-export const POOL_DEFAULT = '10.0.0.0/8'
 export const SUBNET_SIZE_DEFAULT = 24
 
 /**
@@ -88,7 +88,7 @@ function subnetFor(allocation: Allocation, asked: string): Ipv4Block | undefined
   if (asked !== '') return parseIpv4Block(asked)
   const used = usedBlocks(allocation)
   const cluster = allocation.view.cluster()
-  const pools = cluster?.addressPool.length ? cluster.addressPool : [POOL_DEFAULT]
+  const pools = cluster?.addressPool.length ? cluster.addressPool : [DEFAULT_POOL]
   const size = 2 ** (32 - (cluster?.subnetSize || SUBNET_SIZE_DEFAULT))
   for (const pool of pools) {
     const block = parseIpv4Block(pool)

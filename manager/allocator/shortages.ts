@@ -4,7 +4,8 @@ import { networksOf } from '../../src/api/swarm/defaults.ts'
 import { listOption, VIRTUAL_IPS } from '../../src/api/swarm/host/endpoint-options.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import { parseIp, parseIpv4Block, withoutMask } from '../../src/base/ip-address.ts'
-import { POOL_DEFAULT, SUBNET_SIZE_DEFAULT } from './allocate-networks.ts'
+import { DEFAULT_POOL } from '../../src/base/address-pool.ts'
+import { SUBNET_SIZE_DEFAULT } from './allocate-networks.ts'
 import type { Allocation } from './allocation.ts'
 import { isAddressed, usesIngress } from './network-roles.ts'
 
@@ -71,7 +72,7 @@ export function networkShortage(allocation: Allocation, networkIds: readonly str
 
 function noSubnetMessage(allocation: Allocation, network: Network): string {
   const cluster = allocation.view.cluster()
-  const pools = cluster?.addressPool.length ? cluster.addressPool : [POOL_DEFAULT]
+  const pools = cluster?.addressPool.length ? cluster.addressPool : [DEFAULT_POOL]
   const asked = parseIpv4Block(network.spec?.ipam?.configs[0]?.subnet ?? '')
   if (asked !== undefined)
     return `network ${nameOf(network)} cannot have the VXLAN id that it asks for: another one has it`

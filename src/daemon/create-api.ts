@@ -167,7 +167,7 @@ function clusterBackends(
       clock,
     }),
     load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
-    swarm: createSwarmBackend(swarm, host.live.current),
+    swarm: createSwarmBackend(swarm, host.live.current, engine.networks),
     recovery: createRecoveryBackend(swarm, clock),
     doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),
   } satisfies Partial<Backends>

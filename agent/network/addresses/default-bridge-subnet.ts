@@ -10,7 +10,7 @@ import {
   withoutMask,
 } from '../../../src/base/ip-address.ts'
 import type { DefaultBridgeLink } from '../bridge/default-bridge-link.ts'
-import type { HostSubnets } from './host-subnets.ts'
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import { pickSubnet, type AddressPoolOption } from './ipam.ts'
 import type { SubnetSettings } from './network-pools.ts'
 import type { BridgeSettings } from '../network-records.ts'

@@ -1,13 +1,6 @@
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import { familyOf, parseIp } from '../../../src/base/ip-address.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
-
-/** Subnets that the host uses, from its addresses, routes and name servers. */
-export interface HostSubnets {
-  /** Its own addresses and subnets of directly connected links. */
-  readonly near: readonly string[]
-  /** Subnets behind a gateway. Companies and VPNs route whole private ranges and use little of them. */
-  readonly far: readonly string[]
-}
 
 /** Wider routes than the largest private range act as default routes: they do not show which subnets are in use. */
 const PREFIX_MIN = { 4: 8, 6: 16 }

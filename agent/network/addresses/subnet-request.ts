@@ -12,7 +12,7 @@ import {
   withoutMask,
   type IpSubnet,
 } from '../../../src/base/ip-address.ts'
-import type { HostSubnets } from './host-subnets.ts'
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import { pickSubnet, type AddressPoolOption } from './ipam.ts'
 import type { SubnetSettings } from './network-pools.ts'
 

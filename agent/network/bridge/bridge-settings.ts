@@ -2,7 +2,7 @@ import type { NetworkCreateRequest } from '../../../src/api/engine/engine-json.t
 import { ShoalError } from '../../../src/base/errors.ts'
 import { familyOf, parseIp, type Ip } from '../../../src/base/ip-address.ts'
 import { DriverOptions } from '../driver-option.ts'
-import type { HostSubnets } from '../addresses/host-subnets.ts'
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import type { AddressPoolOption } from '../addresses/ipam.ts'
 import type { BridgeSettings, GatewayMode } from '../network-records.ts'
 import { requestedSubnets } from '../addresses/subnet-request.ts'

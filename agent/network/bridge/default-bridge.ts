@@ -8,7 +8,7 @@ import {
   type SubnetSurroundings,
 } from '../addresses/default-bridge-subnet.ts'
 import { DriverOptions } from '../driver-option.ts'
-import type { HostSubnets } from '../addresses/host-subnets.ts'
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import type { SubnetSettings } from '../addresses/network-pools.ts'
 import type { BridgeSettings } from '../network-records.ts'
 
