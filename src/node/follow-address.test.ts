@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { NetworkInterfaceInfo } from 'node:os'
 import { test } from 'node:test'
-import { followAddress, withAdvertise } from './follow-address.ts'
+import { followAddress, withAdvertise, withAnnounced } from './follow-address.ts'
 import type { SwarmState } from './swarm-state.ts'
 
 const v4 = (address: string): NetworkInterfaceInfo => ({
@@ -84,4 +84,11 @@ test('IPv6 addresses are followed too, and a separate data path address stays', 
     advertiseAddress: '[2001:db8::7]:2377',
   })
   assert.equal(withAdvertise(KNOWN, '[2001:db8::7]:4000').dataAddress, '2001:db8::7')
+})
+
+test("a router's address that was announced stays, and is not listened on", () => {
+  const interfaces = { eth0: [v4('10.0.0.1')] }
+  const announced = withAnnounced({ ...KNOWN, listenAddress: '10.0.0.1:2377' }, '192.0.2.1:2377', interfaces)
+  const { advertiseAddress, dataAddress, listenAddress } = followAddress(announced, interfaces)
+  assert.deepEqual([advertiseAddress, dataAddress, listenAddress], ['192.0.2.1:2377', '192.0.2.1', '10.0.0.1:2377'])
 })

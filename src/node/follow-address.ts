@@ -11,7 +11,7 @@ type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | unde
  */
 export function followAddress(state: SwarmState, interfaces: Interfaces = networkInterfaces()): SwarmState {
   const host = hostOf(state.advertiseAddress)
-  const [at] = Object.entries(interfaces).find(([, infos]) => infos?.some(info => info.address === host) === true) ?? []
+  const at = interfaceOf(host, interfaces)
   if (at !== undefined) return state.advertiseInterface === at ? state : { ...state, advertiseInterface: at }
   if (state.advertiseInterface === undefined) return state
   const family = host.includes(':') ? 'IPv6' : 'IPv4'
@@ -23,6 +23,30 @@ export function followAddress(state: SwarmState, interfaces: Interfaces = networ
     state,
     `${family === 'IPv6' ? `[${only.address}]` : only.address}:${portOf(state.advertiseAddress)}`,
   )
+}
+
+/**
+ * The state after the user has named the advertised address. The interface of the one before is forgotten, or a router's
+ * address would look like one that has left it, and be replaced.
+ */
+export function withoutInterface({ advertiseInterface: _before, ...state }: SwarmState): SwarmState {
+  return state
+}
+
+/** The state for an announced address. A router's address cannot be listened on. */
+export function withAnnounced(
+  state: SwarmState,
+  advertiseAddress: string,
+  interfaces: Interfaces = networkInterfaces(),
+): SwarmState {
+  const next = withAdvertise(withoutInterface(state), advertiseAddress)
+  return interfaceOf(hostOf(advertiseAddress), interfaces) === undefined
+    ? { ...next, listenAddress: state.listenAddress }
+    : next
+}
+
+function interfaceOf(address: string, interfaces: Interfaces): string | undefined {
+  return Object.keys(interfaces).find(name => interfaces[name]?.some(info => info.address === address))
 }
 
 /** Replaces the advertised address, also in the listen address, the data path address and the list of managers. */

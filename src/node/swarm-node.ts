@@ -5,7 +5,7 @@ import type { RpcClient } from '../base/rpc.ts'
 import { swarmStateError } from '../api/swarm/swarm-state-error.ts'
 import { createInsecureDialer } from '../platform/rpc/grpc-dialer.ts'
 import { portOf } from './address-parts.ts'
-import { followAddress, withAdvertise } from './follow-address.ts'
+import { followAddress, withAnnounced } from './follow-address.ts'
 import type { InitRequest } from './found-cluster.ts'
 import { resolveAddress, resolveRemote } from './host-address.ts'
 import type { JoinRequest } from './join-cluster.ts'
@@ -226,7 +226,7 @@ export class SwarmNode implements AsyncDisposable {
     if (state === undefined) throw swarmStateError(this.#own.locked === undefined ? 'not-member' : 'locked')
     const addresses = await Promise.all(remoteAddresses.map(resolveRemote))
     if (advertiseAddress !== '') {
-      await this.moveTo(withAdvertise(state, resolveAddress(advertiseAddress, portOf(state.advertiseAddress))))
+      await this.moveTo(withAnnounced(state, resolveAddress(advertiseAddress, portOf(state.advertiseAddress))))
       await this.untilManagerAnswers()
     }
     return this.meetManagers(addresses)

@@ -4,6 +4,7 @@ import type { StateSummary } from '../../api/swarm/state-summary.ts'
 import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import type { RestoreRequest } from '../recovery/restore-request.ts'
 import { portOf } from '../address-parts.ts'
+import { withoutInterface } from '../follow-address.ts'
 import { foundCluster, type InitRequest } from '../found-cluster.ts'
 import { listenFor, resolveAddress } from '../host-address.ts'
 import type { NodeCredentials } from '../node-certificates.ts'
@@ -65,7 +66,7 @@ export class Founding {
             ? state.advertiseAddress
             : resolveAddress(request.advertiseAddress, portOf(listenAddress))
         own.remember({
-          ...state,
+          ...(request.advertiseAddress === '' ? state : withoutInterface(state)),
           listenAddress: listenFor(advertiseAddress, listenAddress),
           advertiseAddress,
           managers: [{ nodeId: state.nodeId, addr: advertiseAddress }],
