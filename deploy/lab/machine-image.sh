@@ -5,6 +5,8 @@
 #                        Shoal asks for is in /srv/packages, where apt finds it: no machine reaches anything outside
 #   crowded              Debian 12 with the programs that Shoal must get along with, all switched off: dockerd, ufw,
 #                        firewalld, systemd-resolved; and what a checkout of Shoal needs to run
+#   in-use               debian12 with nginx, PostgreSQL and dockerd running, needrestart in automatic mode, and pending
+#                        updates of libc and OpenSSL
 #   arm64                Debian 13 for arm64, with what the Debian package of Shoal asks for, and without a docker CLI
 #
 # Leaves in FOLDER: disk (raw), kernel, initrd.
@@ -14,7 +16,7 @@ kind=${1:?kind} folder=${2:?folder}
 root="$folder/root"
 
 case $kind in
-  debian12 | crowded) suite=bookworm ;;
+  debian12 | crowded | in-use) suite=bookworm ;;
   debian13 | arm64) suite=trixie ;;
   *) echo "unknown kind of machine $kind: see the head of $0" >&2; exit 2 ;;
 esac
@@ -28,6 +30,7 @@ others=(docker.io iptables ufw firewalld systemd-resolved libstdc++6)
 for_tests=(iptables bash-completion dnf rpm gcc libc6-dev libssl-dev make)
 [ "$kind" != debian13 ] || for_tests+=(firewalld needrestart network-manager)
 [ "$kind" != crowded ] || server+=("${ours[@]}" "${others[@]}")
+[ "$kind" != in-use ] || server+=(nginx postgresql docker.io needrestart)
 # Each package costs seconds of emulation.
 small=(apt mawk adduser systemd-sysv dbus udev netbase apparmor openssh-server linux-image-cloud-arm64 "${ours[@]}")
 
@@ -50,6 +53,8 @@ local_packages() {
   mkdir -p "$store"
   chroot "$root" apt-get update
   chroot "$root" apt-get install -y --no-install-recommends --download-only "${ours[@]}" "${for_tests[@]}"
+  [ "$kind" != in-use ] ||
+    chroot "$root" apt-get install -y --reinstall --download-only libc6 libssl3 docker.io containerd runc
   mv "$root"/var/cache/apt/archives/*.deb "$store"
   (
     cd "$store"
@@ -63,6 +68,13 @@ local_packages() {
   rm -rf "$root"/var/lib/apt/lists/* "$root"/etc/apt/sources.list.d/*
   echo 'deb [trusted=yes] file:/srv/packages ./' >"$root/etc/apt/sources.list"
   chroot "$root" apt-get update
+}
+
+# The mirror has one version of each package, so dpkg is told that the installed ones are older.
+fall_behind() {
+  sed -i -E '/^Package: (libc6|libssl3)$/,/^Version:/s/^Version: .*/&~old/' "$root/var/lib/dpkg/status"
+  # shellcheck disable=SC2016 # a variable of Perl
+  echo '$nrconf{restart} = "a";' >"$root/etc/needrestart/conf.d/automatic.conf"
 }
 
 # What a build that was killed left mounted is not ours to empty.
@@ -80,6 +92,7 @@ else
   else
     local_packages
   fi
+  [ "$kind" != in-use ] || fall_behind
   cp "$(command -v docker)" "$root/usr/local/bin/docker"
   cp "$root"/boot/vmlinuz-* "$folder/kernel"; cp "$root"/boot/initrd.img-* "$folder/initrd"
 fi

@@ -7,7 +7,7 @@
 #                              is taken out of its kind's picture of a machine that has just booted, within seconds:
 #                                checkout   Debian 12 with this checkout, as it is built, in /opt/shoal, and this
 #                                           machine's node and docker (default)
-#                                debian12, debian13, crowded, arm64: see machine-image.sh
+#                                debian12, debian13, crowded, in-use, arm64: see machine-image.sh
 #   machine.sh exec I CMD…     run a command there as root; standard input goes along
 #   machine.sh put I FILE… FOLDER   copy files there
 #   machine.sh kernel I OPTION…   add to its kernel's command line, from the next boot on
