@@ -35,6 +35,7 @@ export type Endpoint =
       readonly host: string
       readonly user?: string
       readonly port?: number
+      readonly keyFile?: string
       readonly path?: string
       /** Without `path`, use Shoal's socket even if the host's docker CLI defaults to a dockerd. */
       readonly isShoal?: boolean
@@ -43,6 +44,8 @@ export type Endpoint =
       /** Another manager of the same cluster, for when this one does not answer. */
       readonly fallback?: Endpoint | undefined
     }
+
+export type SshEndpoint = Extract<Endpoint, { readonly kind: 'ssh' }>
 
 export const DEFAULT_HOST = 'unix:///run/shoal.sock'
 const PORT = 2375

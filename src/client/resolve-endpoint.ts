@@ -4,7 +4,14 @@ import { messageOf, ShoalError } from '../base/errors.ts'
 import { configFolder, readClientConfig } from './config-folder.ts'
 import { ContextStore, DEFAULT_CONTEXT } from './context-store.ts'
 import { variable, type Environment } from './environment.ts'
-import { DEFAULT_HOST, describeEndpoint, parseHost, type Endpoint, type TlsMaterial } from './endpoint.ts'
+import {
+  DEFAULT_HOST,
+  describeEndpoint,
+  parseHost,
+  type Endpoint,
+  type SshEndpoint,
+  type TlsMaterial,
+} from './endpoint.ts'
 
 const TOKEN_VARIABLES = ['SHOAL_TOKEN', 'SHOAL_ID_TOKEN', 'ACTIONS_ID_TOKEN_REQUEST_URL']
 
@@ -78,22 +85,25 @@ export async function resolveEndpoint(settings: ConnectionSettings): Promise<End
   const endpoint = parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined)
   // A context created by `shoal machine` must reach Shoal's socket, even if Docker was installed on its host later.
   const isShoal = (Metadata['ShoalMachine'] ?? Metadata['ShoalCluster']) !== undefined
-  return withToken(
-    Host,
-    isShoal && endpoint.kind === 'ssh' ? { ...endpoint, isShoal, ...otherManagers(store, name, endpoint) } : endpoint,
-  )
+  return withToken(Host, isShoal && endpoint.kind === 'ssh' ? withMachines(store, name, endpoint) : endpoint)
 }
 
-/** Builds the chain of fallback endpoints from the cluster's other managers that `shoal machine` knows. */
-function otherManagers(store: ContextStore, cluster: string, first: Endpoint): { readonly fallback?: Endpoint } {
-  return store.list().reduceRight((chain, { Metadata, Endpoints }) => {
-    const { Cluster, Role } = (Metadata['ShoalMachine'] ?? {}) as { readonly Cluster?: string; readonly Role?: string }
-    if (Cluster !== cluster || Role !== 'manager') return chain
+/** Adds what `shoal machine` knows: the key file of each login, and the cluster's other managers as fallbacks. */
+function withMachines(store: ContextStore, context: string, first: SshEndpoint): SshEndpoint {
+  const machines = store.list().flatMap(({ Name, Metadata, Endpoints }) => {
+    const machine = Metadata['ShoalMachine'] as
+      | Readonly<Partial<Record<'Cluster' | 'Role' | 'KeyFile', string>>>
+      | undefined
+    if (machine === undefined || (Name !== context && machine.Cluster !== context)) return []
     const endpoint = parseHost(Endpoints['docker']?.Host ?? '')
-    return describeEndpoint(endpoint) === describeEndpoint(first)
-      ? chain
-      : { fallback: { ...endpoint, isShoal: true, ...chain } }
-  }, {})
+    const key = machine.KeyFile === undefined ? {} : { keyFile: machine.KeyFile }
+    const isFirst = describeEndpoint(endpoint) === describeEndpoint(first)
+    return { endpoint, key, isFirst, isManager: machine.Role === 'manager' }
+  })
+  const fallbacks = machines
+    .filter(({ isFirst, isManager }) => isManager && !isFirst)
+    .reduceRight((chain, { endpoint, key }) => ({ fallback: { ...endpoint, ...key, isShoal: true, ...chain } }), {})
+  return { ...first, ...machines.find(({ isFirst }) => isFirst)?.key, isShoal: true, ...fallbacks }
 }
 
 /** TLS files from flags and variables; undefined without TLS. */

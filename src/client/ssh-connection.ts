@@ -1,10 +1,8 @@
 import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import { ShoalError } from '../base/errors.ts'
-import { DEFAULT_HOST, type Endpoint } from './endpoint.ts'
+import { DEFAULT_HOST, type SshEndpoint } from './endpoint.ts'
 import { shellQuote } from './shell-quote.ts'
-
-type SshEndpoint = Extract<Endpoint, { readonly kind: 'ssh' }>
 
 const CONNECT_SECONDS = 30
 /** A shorter connect timeout, used when there is another manager to fall back to. */
@@ -12,7 +10,7 @@ const FAILOVER_SECONDS = 5
 /** Limit for ssh's error output in messages. */
 const STDERR_CHARACTERS_MAX = 2000
 /** The exit status for ssh's own errors. Any other is the remote command's. */
-const SSH_FAILED = 255
+export const SSH_FAILED = 255
 
 /**
  * A connection to the API of another host through `ssh`, which runs a command there that joins its standard input and
@@ -112,11 +110,17 @@ function connectionReset(host: string): Error {
   return Object.assign(new Error(`the ssh connection to ${host} was lost`), { code: 'ECONNRESET' })
 }
 
+/** Arguments for ssh and scp. Other keys are not offered, since a server allows only a few attempts. */
+export function keyArguments(keyFile: string | undefined): readonly string[] {
+  return keyFile === undefined ? [] : ['-i', keyFile, '-o', 'IdentitiesOnly=yes']
+}
+
 /** Arguments for ssh that run `docker system dial-stdio` on the host, or shoal's where there is no docker. */
-export function sshArguments({ host, user, port, path, isShoal, fallback }: SshEndpoint): readonly string[] {
+export function sshArguments({ host, user, port, keyFile, path, isShoal, fallback }: SshEndpoint): readonly string[] {
   const defaultHostFlag = isShoal === true ? ` --host ${DEFAULT_HOST}` : ''
   const hostFlag = path === undefined ? defaultHostFlag : ` --host ${shellQuote(`unix://${path}`)}`
   return [
+    ...keyArguments(keyFile),
     ...(user === undefined ? [] : ['-l', user]),
     ...(port === undefined ? [] : ['-p', String(port)]),
     '-o',

@@ -7,7 +7,7 @@ import { KnownMachines, type MachineOrigin } from './known-machines.ts'
 import { machineProblem, onAll, throwIfProblems, type MachineDeps } from './machine-deps.ts'
 import { Logins, type SshHost } from './ssh/ssh-host.ts'
 import { describeTarget } from './ssh/ssh-target.ts'
-import { checkClock } from './steps/clock.ts'
+import { checkClock, correctClock } from './steps/clock.ts'
 import { awaitPrivateAddress, chooseAddresses, isInSubnet } from './steps/cluster-address.ts'
 import { applySettings, installPackage, startDaemon, type DaemonSettings } from './steps/install.ts'
 import { findCluster, type TargetCluster } from './steps/find-cluster.ts'
@@ -21,6 +21,7 @@ import {
 import { readFacts } from './steps/host-facts.ts'
 import { settledMembership, type Role } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
+import { Consent, surveyMachines } from './survey-machines.ts'
 
 const NO_MANAGER = 'there is no cluster yet, so one of the hosts must be a manager: leave out --worker'
 
@@ -46,12 +47,16 @@ export interface AddOptions extends FormOptions {
   readonly packageFiles?: readonly string[]
   /** Instead of `packageFiles`, from a caller that has looked for the packages already. */
   readonly packages?: Packages
-  readonly privateSubnet?: string | undefined
   readonly daemonSettings?: DaemonSettings
+  /** Called after risks were reported. @throws unless the user agrees to them */
+  readonly confirm: () => Promise<void>
+  /** Called before the first change. From then on, running the command again continues it. */
+  readonly onBegin?: () => void
 }
 
 interface InspectedMachine extends NewMachine, InspectedHost {
   readonly membership: SwarmInfo | undefined
+  readonly isClockOff: boolean
 }
 
 /**
@@ -80,11 +85,18 @@ export async function addMachines(
   const withoutShoal = inspected.filter(({ facts }) => facts.shoalVersion === '')
   for (const { facts } of withoutShoal) await packages.check(facts.architecture, facts.family)
   reportOtherVersions(inspected, cluster, deps)
+  const newcomers = inspected.filter(({ membership }) => membership === undefined)
+  const { surveys, addressPools, risks } = await surveyMachines(newcomers, { cluster, joiners }, options, deps)
+  const consent = new Consent(options.confirm, deps)
+  await consent.require(risks)
   if (options.isCheck === true) return undefined
 
+  options.onBegin?.()
+  await onAll(inspected, async ({ host, isClockOff }) => (isClockOff ? correctClock(host, deps) : undefined))
   for (const { host, facts } of withoutShoal) await packages.buildIfMissing({ host, facts, cluster: cluster?.name })
   await onAll(inspected, async each => install(each, packages, options, deps))
-  if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...deps, known, logins })
+  if (cluster !== undefined)
+    await formCluster(joiners, cluster, { ...options, addressPools }, { ...deps, known, logins, surveys, consent })
   else
     for (const each of inspected)
       await known.save({ ...known.find(each.name), Name: each.name, ...originOf(each, known) })
@@ -98,7 +110,7 @@ export async function addMachines(
 export async function checkCluster(
   names: readonly string[],
   role: Role | undefined,
-  { isAlone, clusterName }: AddOptions,
+  { isAlone, clusterName }: Pick<AddOptions, 'isAlone' | 'clusterName'>,
   deps: MachineDeps,
 ): Promise<void> {
   if (isAlone === true) return
@@ -120,11 +132,12 @@ export async function checkCluster(
 async function examine(machine: NewMachine, options: AddOptions, deps: MachineDeps): Promise<InspectedMachine> {
   const { host } = machine
   const facts = await readFacts(host)
-  const inspected = { ...machine, name: host.hostname, ssh: describeTarget(host.target), facts }
-  deps.report(inspected.name, 'reach', `${inspected.ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
-  throwIfProblems(fitProblems(inspected, options.besideDocker === true))
-  deps.report(inspected.name, 'fit', (await checkClock(host, options.isCheck !== true, deps)) || 'ok')
-  for (const note of facts.notes) deps.report(inspected.name, 'fit', note)
+  const [name, ssh] = [host.hostname, describeTarget(host.target)]
+  deps.report(name, 'reach', `${ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
+  throwIfProblems(fitProblems({ name, ssh, facts }, options.besideDocker === true))
+  const clockNote = await checkClock(host, deps)
+  for (const note of [clockNote || 'ok', ...facts.notes]) deps.report(name, 'fit', note)
+  const inspected = { ...machine, name, ssh, facts, isClockOff: clockNote !== '' }
   if (facts.shoalVersion === '') return { ...inspected, membership: undefined }
   if (options.isCheck !== true) await startDaemon(host, deps)
   return { ...inspected, membership: await settledMembership(host, deps) }
@@ -203,10 +216,11 @@ function toJoiners(
   }))
 }
 
-function originOf({ name, ssh, facts, origin }: InspectedMachine, known: KnownMachines): MachineOrigin {
+function originOf({ host, name, ssh, facts, origin }: InspectedMachine, known: KnownMachines): MachineOrigin {
   const { Driver = SSH_DRIVER, Options, Price } = { ...known.find(name), ...origin }
   return {
     SSH: ssh,
+    ...(host.target.keyFile !== undefined && { KeyFile: host.target.keyFile }),
     Driver,
     ...(Options !== undefined && { Options }),
     ...(Price !== undefined && { Price }),

@@ -35,8 +35,17 @@ export async function attachCluster(
     // Use the caller's SSH user for nodes that have no recorded user, or the same recorded user as this manager.
     const sshUser = user === undefined || user === foundersUser ? manager.target.user : user
     const target = node === self ? manager.target : { ...hostAndPort, ...(sshUser !== undefined && { user: sshUser }) }
-    const SSH = before.find(({ NodeID }) => NodeID === node.ID && node !== self)?.SSH ?? describeTarget(target)
-    return { ...origin, Name: nameOfNode(node), SSH, Cluster, NodeID: node.ID ?? '', Role: node.Spec?.Role ?? 'worker' }
+    const kept = before.find(({ NodeID }) => NodeID === node.ID && node !== self)
+    const [SSH, KeyFile] = [kept?.SSH ?? describeTarget(target), kept?.KeyFile ?? manager.target.keyFile]
+    return {
+      ...origin,
+      ...(KeyFile !== undefined && { KeyFile }),
+      Name: nameOfNode(node),
+      SSH,
+      Cluster,
+      NodeID: node.ID ?? '',
+      Role: node.Spec?.Role ?? 'worker',
+    }
   })
   throwIfProblems(
     machines

@@ -4,7 +4,7 @@ import type { Node, NodeSpec, Swarm } from '../api/engine/swarm-json.ts'
 import { messageOf } from '../base/errors.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
-import { urlOf, type KnownMachine, type KnownMachines, type MachineOrigin } from './known-machines.ts'
+import { loginOf, urlOf, type KnownMachine, type KnownMachines, type MachineOrigin } from './known-machines.ts'
 import { machineProblem, waitFor, type MachineDeps } from './machine-deps.ts'
 import { resolveTarget } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
@@ -60,7 +60,8 @@ export async function labelNode(
 /** Undefined for a node that joined by hand, or whose label was damaged. */
 export function originOfNode({ Spec }: Node): MachineOrigin | undefined {
   try {
-    const origin = JSON.parse(Spec?.Labels?.[ORIGIN_LABEL] ?? '') as MachineOrigin
+    // A label must not choose a file of this computer.
+    const { KeyFile: _keyFile, ...origin } = JSON.parse(Spec?.Labels?.[ORIGIN_LABEL] ?? '') as MachineOrigin
     parseSshTarget(origin.SSH)
     return { ...origin, Driver: origin.Driver || SSH_DRIVER }
   } catch {
@@ -87,16 +88,16 @@ export async function connectToManager(
   deps: MachineDeps,
 ): Promise<SshHost> {
   const reasons: string[] = []
-  for (const { Name, SSH } of machines) {
+  for (const machine of machines) {
     let host: SshHost | undefined
     try {
-      host = await SshHost.open(parseSshTarget(SSH), deps)
+      host = await SshHost.open(loginOf(machine), deps)
       await host.api().get('/swarm')
       return host
     } catch (error) {
       await host?.[Symbol.asyncDispose]()
       deps.signal.throwIfAborted()
-      reasons.push(`  ${Name}: ${messageOf(error)}`)
+      reasons.push(`  ${machine.Name}: ${messageOf(error)}`)
     }
   }
   throw machineProblem([`no manager of the cluster "${cluster}" answers`, ...reasons.slice(0, 5)].join('\n'))

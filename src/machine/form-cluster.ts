@@ -1,21 +1,24 @@
 import type { Node } from '../api/engine/swarm-json.ts'
-import { ENCRYPTED_NETWORKS } from '../api/swarm/defaults.ts'
 import { messageOf } from '../base/errors.ts'
 import { isNodeReady, labelNode, nameOfNode, originOfNode, readMembership, repointCluster } from './cluster.ts'
-import { urlOf, type MachineOrigin } from './known-machines.ts'
+import { loginOf, urlOf, type MachineOrigin } from './known-machines.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
-import { parseSshTarget } from './ssh/ssh-target.ts'
 import { isPrivate } from './steps/cluster-address.ts'
+import { encryptCluster, encryptionOf, planEncryption } from './steps/encryption.ts'
 import type { FindClusterDeps, TargetCluster } from './steps/find-cluster.ts'
-import { assignRoles, initCluster, joinCluster, waitUntilReady, type Role } from './steps/join.ts'
-import { openPorts, SWARM_PORT, VXLAN_PORT, type ClusterPorts } from './steps/open-ports.ts'
+import { announceAddress, initCluster, joinCluster, rolesOf, waitUntilReady, type Role } from './steps/join.ts'
+import { reachAcrossNat } from './steps/nat.ts'
+import { openPorts, portsOf, portsOfCluster, type ClusterPorts } from './steps/open-ports.ts'
 import type { Peer } from './steps/probe-ports.ts'
+import type { Survey } from './steps/survey.ts'
+import type { Consent } from './survey-machines.ts'
 
 /** Limit for the existing members that take part in the port test. Does not apply with `--open-firewall`. */
 const TESTED_MEMBERS_MAX = 16
 
 export interface FormOptions {
   readonly openFirewall?: boolean
+  readonly privateSubnet?: string | undefined
   /** The ports and address pools apply only when a new cluster is created. */
   readonly swarmPort?: number | undefined
   readonly dataPathPort?: number | undefined
@@ -32,63 +35,82 @@ export interface Joiner {
   readonly nodeId: string | undefined
 }
 
+export interface FormDeps extends FindClusterDeps {
+  /** By host name. Only these hosts may get another address: the new ones, and a cluster's only node. */
+  readonly surveys: ReadonlyMap<string, Survey>
+  readonly consent: Consent
+}
+
 /** Tests ports, creates or joins the cluster, and records each machine in its node's label and in a context. */
 export async function formCluster(
   joiners: readonly Joiner[],
   cluster: TargetCluster,
   options: FormOptions,
-  deps: FindClusterDeps,
+  deps: FormDeps,
 ): Promise<void> {
   const { name, existing } = cluster
-  const nonMembers = joiners.filter(({ nodeId }) => nodeId === undefined)
-  const ports = portsOfCluster(cluster, nonMembers, options)
-  const peers = joiners.map(({ host, address, nodeId }): Peer => ({ host, address, isNew: nodeId === undefined }))
-  const members = nonMembers.length === 0 ? [] : await otherMembers(joiners, existing?.nodes ?? [], options, deps)
-  await openPorts([...peers, ...members], ports, options.openFirewall === true, deps)
-
-  const managers = existing?.nodes.filter(({ Spec }) => Spec?.Role === 'manager').length ?? 0
-  const roles = assignRoles(
-    nonMembers.map(({ role }) => role),
-    managers,
-  )
-  const founder = existing === undefined ? nonMembers[roles.indexOf('manager')] : undefined
+  const { ports, addresses } = await connectHosts(joiners, cluster, options, deps)
+  const addressOf = ({ host, address }: Joiner): string => addresses.get(host.hostname) ?? address
+  const roles = rolesOf(joiners, existing?.nodes ?? [])
+  const founder = existing === undefined ? joiners.find(joiner => roles.get(joiner) === 'manager') : undefined
   const manager = existing?.manager ?? founder?.host
   if (manager === undefined) return
   if (founder !== undefined)
-    await initCluster(manager, founder.address, { ...ports, name, addressPools: options.addressPools ?? [] })
+    await initCluster(manager, addressOf(founder), { ...ports, name, addressPools: options.addressPools ?? [] })
   // One after another: Raft changes one member at a time.
   for (const joiner of new Set([...(founder === undefined ? [] : [founder]), ...joiners])) {
-    const { host, address } = joiner
-    const role = roles[nonMembers.indexOf(joiner)]
+    const [role, address] = [roles.get(joiner), addressOf(joiner)]
     if (role !== undefined && joiner !== founder)
-      await joinCluster(host, { address, role, port: ports.swarmPort }, manager)
+      await joinCluster(joiner.host, { address, role, port: ports.swarmPort }, manager)
     const currentRole = await recordMachine(joiner, manager, name, deps)
-    const encryption = ports.isEncrypted ? '; its addresses are public, so overlay networks are encrypted' : ''
     const outcome =
-      joiner === founder ? `founded ${name}${encryption}` : `${currentRole}${role === undefined ? ' already' : ''}`
-    deps.report(host.hostname, 'join', outcome)
+      joiner === founder
+        ? `founded ${name}${describeEncryption(ports, address)}`
+        : `${currentRole}${role === undefined ? ' already' : ''}`
+    deps.report(joiner.host.hostname, 'join', outcome)
   }
-  if (managers + roles.filter(role => role === 'manager').length === 2)
+  const allRoles = [...(existing?.nodes.map(({ Spec }) => Spec?.Role) ?? []), ...roles.values()]
+  if (allRoles.filter(role => role === 'manager').length === 2)
     deps.report(name, 'join', 'with two managers, the loss of either stops all changes: add a third')
 }
 
-function portsOfCluster(
-  { existing }: TargetCluster,
-  nonMembers: readonly Joiner[],
+function describeEncryption({ isEncrypted }: ClusterPorts, address: string): string {
+  if (isEncrypted) return '; its addresses are public, so overlay networks are encrypted'
+  return isPrivate(address) ? '' : '; without WireGuard, overlay networks are not encrypted'
+}
+
+/**
+ * Finds addresses at which the new hosts and the nodes reach each other, and makes an existing cluster ready for them.
+ * @returns the addresses by host name
+ */
+async function connectHosts(
+  joiners: readonly Joiner[],
+  cluster: TargetCluster,
   options: FormOptions,
-): ClusterPorts {
-  if (existing === undefined)
-    return {
-      swarmPort: options.swarmPort ?? SWARM_PORT,
-      dataPathPort: options.dataPathPort ?? VXLAN_PORT,
-      isEncrypted: !nonMembers.every(({ address }) => isPrivate(address)),
-    }
-  const [address = ''] = existing.nodes.flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? [])
-  return {
-    swarmPort: Number(/:(\d+)$/.exec(address)?.[1] ?? SWARM_PORT),
-    dataPathPort: existing.swarm.DataPathPort || VXLAN_PORT,
-    isEncrypted: existing.swarm.Spec?.Labels?.[ENCRYPTED_NETWORKS] === 'true',
+  deps: FormDeps,
+): Promise<{ readonly ports: ClusterPorts; readonly addresses: ReadonlyMap<string, string> }> {
+  const { name, existing } = cluster
+  const plain = { ...portsOfCluster(cluster, options), isEncrypted: false }
+  const named = joiners.map(({ host, address, nodeId }): Peer => ({ host, address, isNew: nodeId === undefined }))
+  if (!named.some(({ isNew }) => isNew)) return { ports: plain, addresses: new Map() }
+  const direct = [...named, ...(await otherMembers(joiners, existing?.nodes ?? [], options, deps))]
+  const surveyOf = ({ host }: Peer): Survey | undefined => deps.surveys.get(host.hostname)
+  const outsideOf = (peer: Peer) => (options.privateSubnet === undefined ? surveyOf(peer)?.outsideAddress : undefined)
+  const peers = await reachAcrossNat(direct, outsideOf, portsOf(plain), deps)
+  const participants = peers.map(peer => {
+    return { name: peer.host.hostname, address: peer.address, lacksWireGuard: surveyOf(peer)?.lacksWireGuard === true }
+  })
+  const { isEncrypted, risks } = planEncryption(participants, cluster)
+  await deps.consent.require(risks.map(text => ({ name, text })))
+  const ports = { ...plain, isEncrypted }
+  await openPorts(peers, ports, options.openFirewall === true, deps)
+  if (existing !== undefined && isEncrypted && encryptionOf(cluster) !== true) {
+    await encryptCluster(existing.manager, deps)
+    deps.report(name, 'join', 'its addresses are public, so the ingress network and new networks are encrypted')
   }
+  for (const { host, address, isNew } of peers.filter(peer => !direct.includes(peer)))
+    if (!isNew) await announceAddress(host, address, deps)
+  return { ports, addresses: new Map(participants.map(each => [each.name, each.address])) }
 }
 
 /**
@@ -105,10 +127,10 @@ async function otherMembers(
     .sort((one, other) => Number(other.Spec?.Role === 'manager') - Number(one.Spec?.Role === 'manager'))
   const peers: Peer[] = []
   for (const node of openFirewall ? others : others.slice(0, TESTED_MEMBERS_MAX)) {
-    const ssh = (known.list().find(({ NodeID }) => NodeID === node.ID) ?? originOfNode(node))?.SSH
+    const machine = known.list().find(({ NodeID }) => NodeID === node.ID) ?? originOfNode(node)
     try {
-      if (ssh === undefined) report(nameOfNode(node), 'ports', 'not tested: it joined without "shoal machine add"')
-      else peers.push({ host: await logins.open(parseSshTarget(ssh)), address: node.Status?.Addr ?? '', isNew: false })
+      if (machine === undefined) report(nameOfNode(node), 'ports', 'not tested: it joined without "shoal machine add"')
+      else peers.push({ host: await logins.open(loginOf(machine)), address: node.Status?.Addr ?? '', isNew: false })
     } catch (error) {
       signal.throwIfAborted()
       report(nameOfNode(node), 'ports', `not tested: ${messageOf(error)}`)

@@ -5,12 +5,14 @@ import { describeEndpoint } from '../client/endpoint.ts'
 import type { Environment } from '../client/environment.ts'
 import type { DriverOptions } from './drivers/driver.ts'
 import { SHOAL_SOCKET } from './ssh/ssh-host.ts'
-import { parseSshTarget } from './ssh/ssh-target.ts'
+import { describeTarget, parseSshTarget, type SshTarget } from './ssh/ssh-target.ts'
 
 /** How a machine is reached and who provides it. Also stored in a label of its node. */
 export interface MachineOrigin {
   /** `USER@HOST:PORT` */
   readonly SSH: string
+  /** The absolute path of the login's private key. It is not in the label, since it is a file of this computer. */
+  readonly KeyFile?: string
   readonly Driver: string
   readonly Options?: DriverOptions
   readonly Price?: string
@@ -51,6 +53,12 @@ export class KnownMachines {
 
   find(name: string): KnownMachine | undefined {
     return this.list().find(({ Name }) => Name === name)
+  }
+
+  /** The login for a word that names a known machine or a host. A known login keeps its key, unless one is given. */
+  loginFor(word: string, keyFile?: string): SshTarget {
+    const machine = this.find(word) ?? this.list().find(({ SSH }) => SSH === describeTarget(parseSshTarget(word)))
+    return loginOf({ SSH: word, ...machine, ...(keyFile !== undefined && { KeyFile: keyFile }) })
   }
 
   /** @throws ShoalError `no-such-machine` */
@@ -100,6 +108,10 @@ export class KnownMachines {
   async #save(Name: string, Metadata: StoredContext['Metadata'], Host: string): Promise<void> {
     await this.#contexts.save({ Name, Metadata, Endpoints: { docker: { Host, SkipTLSVerify: false } } }, {})
   }
+}
+
+export function loginOf({ SSH, KeyFile }: Pick<MachineOrigin, 'SSH' | 'KeyFile'>): SshTarget {
+  return { ...parseSshTarget(SSH), ...(KeyFile !== undefined && { keyFile: KeyFile }) }
 }
 
 /**

@@ -2,10 +2,9 @@ import type { Answer, Path } from '../api/engine/answers.ts'
 import { abortable } from '../base/async/abort.ts'
 import { messageOf } from '../base/errors.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
-import type { KnownMachine } from './known-machines.ts'
+import { loginOf, type KnownMachine } from './known-machines.ts'
 import type { MachineDeps } from './machine-deps.ts'
 import { SshHost } from './ssh/ssh-host.ts'
-import { parseSshTarget } from './ssh/ssh-target.ts'
 import { clockOffset } from './steps/clock.ts'
 import { installedVersion } from './steps/host-facts.ts'
 
@@ -52,8 +51,8 @@ async function askProvider(
   return found === 'running' ? undefined : { ...UNKNOWN, State: PROVIDER_STATES[found] }
 }
 
-async function askHost({ SSH }: KnownMachine, deps: MachineDeps): Promise<MachineStatus> {
-  await using host = await SshHost.open(parseSshTarget(SSH), deps, { isBatch: true })
+async function askHost(machine: KnownMachine, deps: MachineDeps): Promise<MachineStatus> {
+  await using host = await SshHost.open(loginOf(machine), deps, { isBatch: true })
   const aheadMs = Math.round((await clockOffset(host, deps)).aheadMs)
   const offset = Math.abs(aheadMs) < 1000 ? `${aheadMs} ms` : `${Math.round(aheadMs / 1000)} s`
   const Clock = aheadMs < 0 ? offset : `+${offset}`

@@ -1,7 +1,7 @@
 import { labelNode, NODE_LIMIT_MS, connectToManager, repointCluster } from './cluster.ts'
 import { awaitBoot, targetOf } from './create-machines.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
-import { KnownMachines, type KnownMachine } from './known-machines.ts'
+import { KnownMachines, loginOf, type KnownMachine } from './known-machines.ts'
 import { machineProblem, waitFor, type MachineDeps } from './machine-deps.ts'
 import { Logins, SshHost } from './ssh/ssh-host.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
@@ -50,14 +50,14 @@ async function recordNewAddress(machine: KnownMachine, deps: MachineDeps): Promi
 }
 
 /** Reboots the machine, and waits for its daemon. */
-export async function restartMachine({ Name, SSH }: KnownMachine, deps: MachineDeps): Promise<void> {
-  const target = parseSshTarget(SSH)
+export async function restartMachine(machine: KnownMachine, deps: MachineDeps): Promise<void> {
+  const target = loginOf(machine)
   await using before = await SshHost.open(target, deps)
   // Delay the reboot by a second, so that the command returns before the SSH connection drops.
   const bootId = await before.run(
     `${BOOT_ID}; systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot`,
   )
-  await waitFor(`${Name} to boot`, 3 * NODE_LIMIT_MS, deps, async () => {
+  await waitFor(`${machine.Name} to boot`, 3 * NODE_LIMIT_MS, deps, async () => {
     await using host = await SshHost.open(target, deps, { isBatch: true })
     if ((await host.run(BOOT_ID)) === bootId) return undefined
     await startDaemon(host, deps)

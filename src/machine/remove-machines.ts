@@ -6,7 +6,7 @@ import type { ApiClient } from '../client/api-client.ts'
 import { changeNode, isNodeReady, NODE_LIMIT_MS, connectToManager, readMembership, repointCluster } from './cluster.ts'
 import { checkDrain, DrainedNodes, refuseStrandedData, whyVolumeStays } from './drain-nodes.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
-import { KnownMachines, type KnownMachine } from './known-machines.ts'
+import { KnownMachines, loginOf, type KnownMachine } from './known-machines.ts'
 import { machineProblem, onAll, waitFor, type MachineDeps } from './machine-deps.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
@@ -102,11 +102,12 @@ async function skipFailureIfForced<T>(name: string, deps: RemoveDeps, step: () =
 }
 
 /** Checks up front that the host or its provider is reachable, so that the removal does not fail at its last step. */
-async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMachine, deps: RemoveDeps) {
+async function checkAccess(machine: KnownMachine, deps: RemoveDeps) {
+  const { Name, Cluster, Driver, Options = {} } = machine
   if (Driver !== SSH_DRIVER) await (await openDriver(Driver, deps)).find(Name, Options, deps.signal)
   else if (Cluster !== undefined)
     await skipFailureIfForced(Name, deps, async () => {
-      await using host = await SshHost.open(parseSshTarget(SSH), deps)
+      await using host = await SshHost.open(loginOf(machine), deps)
       await readMembership(host)
     })
 }
@@ -228,11 +229,11 @@ async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, de
   })
 }
 
-async function leave({ SSH, NodeID }: KnownMachine, deps: MachineDeps): Promise<'left'> {
-  await using host = await SshHost.open(parseSshTarget(SSH), deps)
+async function leave(machine: KnownMachine, deps: MachineDeps): Promise<'left'> {
+  await using host = await SshHost.open(loginOf(machine), deps)
   const { NodeID: currentNodeId = '', LocalNodeState } = await readMembership(host)
   // The host may have left in an interrupted run, or joined another cluster since.
-  if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(currentNodeId))
+  if (LocalNodeState !== 'inactive' && [machine.NodeID, ''].includes(currentNodeId))
     await host.api().post('/swarm/leave', undefined, { force: true })
   return 'left'
 }

@@ -2,10 +2,9 @@ import type { Node } from '../api/engine/swarm-json.ts'
 import { withUnfinishedNote } from '../base/unfinished.ts'
 import { VERSION } from '../base/version.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS, connectToManager } from './cluster.ts'
-import { KnownMachines, type KnownMachine } from './known-machines.ts'
+import { KnownMachines, loginOf, type KnownMachine } from './known-machines.ts'
 import { machineProblem, onAll, throwIfProblems, waitFor, type MachineDeps } from './machine-deps.ts'
 import { SshHost } from './ssh/ssh-host.ts'
-import { parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts, type HostFacts } from './steps/host-facts.ts'
 import { installPackage, startDaemon } from './steps/install.ts'
 import { settledMembership } from './steps/join.ts'
@@ -81,14 +80,15 @@ async function preparePackages(order: readonly KnownMachine[], packages: Package
   }))
   const lastOfEachKind = new Map(checked.map(each => [`${each.facts.family} ${each.facts.architecture}`, each]))
   for (const { machine, facts } of lastOfEachKind.values()) {
-    await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
+    await using host = await SshHost.open(loginOf(machine), deps)
     await packages.buildIfMissing({ host, facts, cluster: machine.Cluster })
   }
 }
 
 /** @throws ShoalError `machine-problems` if the machine cannot be upgraded */
-async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, deps: MachineDeps): Promise<HostFacts> {
-  await using host = await SshHost.open(parseSshTarget(SSH), deps)
+async function checkMachine(machine: KnownMachine, packages: Packages, deps: MachineDeps): Promise<HostFacts> {
+  const { Name } = machine
+  await using host = await SshHost.open(loginOf(machine), deps)
   const facts = await readFacts(host)
   const { shoalVersion, problems, architecture, family } = facts
   throwIfProblems(problems.map(problem => `${Name}: ${problem}`))
@@ -120,12 +120,13 @@ export function describeUpgrade(before: string, version: string, isChanged: bool
 }
 
 async function upgradeOne(
-  { Name, SSH, NodeID }: KnownMachine,
+  machine: KnownMachine,
   manager: SshHost | undefined,
   packages: Packages,
   deps: MachineDeps,
 ): Promise<void> {
-  await using host = await SshHost.open(parseSshTarget(SSH), deps)
+  const { Name, NodeID } = machine
+  await using host = await SshHost.open(loginOf(machine), deps)
   const facts = await readFacts(host)
   const { version, isChanged } = await installPackage(host, facts, packages, deps)
   await startDaemon(host, deps)

@@ -50,5 +50,7 @@ export async function setUpShoal(
   const machines = nodes.flatMap(({ hostname, role, address }) =>
     hosts.filter(host => host.hostname === hostname).map(host => ({ host, role, privateAddress: address })),
   )
-  return addMachines(machines, { ...options, ...settings, clusterName, besideDocker: true }, deps)
+  // The user has agreed to the plan, which names the cluster's ports.
+  const confirm = async (): Promise<void> => undefined
+  return addMachines(machines, { ...options, ...settings, clusterName, besideDocker: true, confirm }, deps)
 }

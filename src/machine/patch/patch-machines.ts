@@ -1,10 +1,9 @@
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { counted, someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { nameOfNode, NODE_LIMIT_MS } from '../cluster.ts'
-import { KnownMachines, type KnownMachine } from '../known-machines.ts'
+import { KnownMachines, loginOf, type KnownMachine } from '../known-machines.ts'
 import { machineProblem, onAll, throwIfProblems, waitFor, type MachineDeps } from '../machine-deps.ts'
 import { SshHost } from '../ssh/ssh-host.ts'
-import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { upgradeOrder } from '../upgrade-machines.ts'
 import { ClusterLink } from './cluster-link.ts'
 import { awaitNoBlockers, awaitServices, findBlockers, findExcused, type WaitDeps } from './cluster-waits.ts'
@@ -146,7 +145,7 @@ async function plan(
   deps: MachineDeps,
 ): Promise<readonly Patch[]> {
   const patches = await onAll(machines, async (machine): Promise<Patch> => {
-    const open = async (): Promise<SshHost> => SshHost.open(parseSshTarget(machine.SSH), deps)
+    const open = async (): Promise<SshHost> => SshHost.open(loginOf(machine), deps)
     const mayBeRebooting = unfinished.includes(machine)
     await using host = await (mayBeRebooting ? waitFor(`${machine.Name} to boot`, NODE_LIMIT_MS, deps, open) : open())
     return { machine, reboot, confirm, ...(await listUpdates(host)) }

@@ -2,11 +2,10 @@ import { counted } from '../../api/swarm/trouble/new-trouble.ts'
 import { storedVolumeSettings } from '../../api/swarm/volume/volume-labels.ts'
 import { withUnfinishedNote } from '../../base/unfinished.ts'
 import { isNodeReady, readMembership } from '../cluster.ts'
-import type { KnownMachine } from '../known-machines.ts'
+import { loginOf, type KnownMachine } from '../known-machines.ts'
 import { machineProblem, type MachineDeps } from '../machine-deps.ts'
 import { restartMachine } from '../power-machine.ts'
 import { SshHost } from '../ssh/ssh-host.ts'
-import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { awaitDrain, awaitNode, awaitServices, type WaitDeps } from './cluster-waits.ts'
 import { NodeMark } from './node-mark.ts'
 import { findOutages, hasAutolock, volumesOn, type Outages } from './outages.ts'
@@ -87,7 +86,7 @@ async function install(patch: Patch, outages: readonly string[], deps: MachineDe
   const { machine, packages } = patch
   let { rebootReason } = patch
   if (packages.length > 0) {
-    await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
+    await using host = await SshHost.open(loginOf(machine), deps)
     deps.report(machine.Name, 'update', `installing ${counted(packages.length, 'package')}`)
     rebootReason = await installUpdates(host)
   }
@@ -133,6 +132,6 @@ async function rebootNode(machine: KnownMachine, deps: WaitDeps): Promise<void> 
   await link.avoid(machine)
   await reboot(machine, deps)
   if (key === undefined) return
-  await using host = await SshHost.open(parseSshTarget(machine.SSH), deps)
+  await using host = await SshHost.open(loginOf(machine), deps)
   if ((await readMembership(host)).LocalNodeState === 'locked') await host.api().post('/swarm/unlock', key)
 }

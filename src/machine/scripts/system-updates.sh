@@ -6,6 +6,8 @@
 # apt and dnf write to a log, so that they go on when the connection is lost; the next run waits for them.
 set -e
 log=/var/log/shoal-patch.log
+# These updates are asked for, so needrestart may put them into effect.
+export NEEDRESTART_SUSPEND=
 exec 9>/run/shoal-install.lock
 flock 9
 

@@ -4,9 +4,11 @@ import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { abortable } from '../../base/async/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { printable } from '../../base/text/printable.ts'
 import { ApiClient } from '../../client/api-client.ts'
 import { shellQuote } from '../../client/shell-quote.ts'
 import { makeSocketFolder } from '../../client/socket-folder.ts'
+import { SSH_FAILED } from '../../client/ssh-connection.ts'
 import { STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
 import { machineProblem, type MachineDeps } from '../machine-deps.ts'
 import { TEXT as DIAL } from '../scripts/dial.sh.js'
@@ -77,7 +79,9 @@ export class SshHost implements AsyncDisposable {
   async run(script: string, { input }: { readonly input?: string | Readable } = {}): Promise<string> {
     const { status, stdout, stderr } = await runTool(['ssh', ...this.#arguments(script)], this.#deps, input)
     if (status === 0) return stdout.trim()
-    throw new ShoalError('unknown', 'ssh-command-failed', `${this.hostname}: ${stderr || `exit status ${status}`}`)
+    const lost = `the SSH connection was lost. Check that the host runs${stderr === '' ? '' : `\n${stderr}`}`
+    const reason = status === SSH_FAILED ? lost : stderr || `exit status ${status}`
+    throw new ShoalError('unknown', 'ssh-command-failed', `${this.hostname}: ${reason}`)
   }
 
   /** The Engine API on a socket of the host, as root. */
@@ -150,7 +154,10 @@ async function greetingOf(child: ChildProcessWithoutNullStreams, target: SshTarg
     })
     child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
     child.once('error', error => reject(programMissing('ssh', error)))
-    child.once('close', () => reject(loginError(target, stderr || stdout)))
+    child.once('close', status => {
+      const hasLoggedIn = status !== null && status !== SSH_FAILED
+      reject(hasLoggedIn ? turnedAwayError(target, `${stderr}\n${stdout}`) : loginError(target, stderr || stdout))
+    })
   })
 }
 
@@ -182,27 +189,52 @@ const REMEDIES: readonly (readonly [RegExp, (target: SshTarget, login: string) =
       `console and remove the old key: ssh-keygen -R '${port === undefined ? host : `[${host}]:${port}`}'`,
   ],
   [/Host key verification failed/, (_, login) => `its host key is unknown. Check and accept it once: ssh ${login}`],
-  [/Permission denied/, (_, login) => `the login was refused. Check the user, and ${keyRemedy(login)}`],
+  [/UNPROTECTED PRIVATE KEY/, () => 'ssh ignores a key file that others may read. Protect it: chmod 600 FILE'],
+  [
+    /Permission denied|Too many authentication failures/,
+    (_, login) => `the login was refused. Check the user, and ${keyRemedy(login)}`,
+  ],
   [/Could not resolve hostname/, () => 'its name is neither in DNS nor in ~/.ssh/config'],
 ]
 
 function keyRemedy(login: string): string {
-  if (process.platform !== 'win32') return `add your key: ssh-copy-id ${login}`
+  if (process.platform !== 'win32') return `name the key file with -i, or add your key: ssh-copy-id ${login}`
   return (
     "add your public key to the host's ~/.ssh/authorized_keys. On Windows each step logs in again, so a password " +
     'does not do, and a key with a passphrase must be in the agent (ssh-add)'
   )
 }
 
+/** The arguments with which the user can try the login. */
+function loginWords({ port, keyFile, ...account }: SshTarget): string {
+  const key = keyFile === undefined ? '' : `-i ${shellQuote(keyFile)} `
+  return `${key}${port === undefined ? '' : `-p ${port} `}${describeTarget(account)}`
+}
+
+function quoteLastLines(who: string, output: string): string {
+  const lines = output
+    .split(/\r?\n/)
+    .filter(line => line.trim() !== '' && !line.startsWith('Warning: Permanently added'))
+  return lines
+    .slice(-2)
+    .map(line => `\n  ${who} said: ${printable(line)}`)
+    .join('')
+}
+
+/** For a host that wants another user, as cloud images do for root, or a new password first. */
+function turnedAwayError(target: SshTarget, output: string): ShoalError {
+  const remedy = `Use the user that it names, or log in once and do what it asks: ssh ${loginWords(target)}`
+  const message = `${describeTarget(target)}: it accepts the login, but runs no command. ${remedy}`
+  return new ShoalError('unavailable', 'ssh-login-failed', message + quoteLastLines('it', output))
+}
+
 /** Explains a failed login. @param stderr the error output of ssh, whose last lines are quoted */
 function loginError(target: SshTarget, stderr: string): ShoalError {
-  const { port, ...account } = target
-  const login = `${port === undefined ? '' : `-p ${port} `}${describeTarget(account)}`
+  const login = loginWords(target)
   const remedy =
     REMEDIES.find(([pattern]) => pattern.test(stderr))?.[1](target, login) ??
     `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`
-  const lines = stderr.trim().split(/\r?\n/).slice(-2)
-  const message = `${describeTarget(target)}: ${remedy}\n${lines.map(line => `  ssh said: ${line}`).join('\n')}`
+  const message = `${describeTarget(target)}: ${remedy}${quoteLastLines('ssh', stderr)}`
   const LoginError = HOST_KEY_CHANGED.test(stderr) ? HostKeyChangedError : ShoalError
   return new LoginError('unavailable', 'ssh-login-failed', message)
 }

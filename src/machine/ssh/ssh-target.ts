@@ -1,11 +1,14 @@
 import { ShoalError } from '../../base/errors.ts'
 import { describeEndpoint, parseHost } from '../../client/endpoint.ts'
+import { keyArguments } from '../../client/ssh-connection.ts'
 
 /** A login. `host` may be an alias of the user's SSH configuration. */
 export interface SshTarget {
   readonly host: string
   readonly user?: string
   readonly port?: number
+  /** The private key to log in with, instead of those of the user's configuration. */
+  readonly keyFile?: string
 }
 
 /**
@@ -27,6 +30,7 @@ export function describeTarget(target: SshTarget): string {
 }
 
 /** The last arguments of `ssh` before the remote command. */
-export function loginArguments({ host, user, port }: SshTarget): readonly string[] {
-  return [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', `${port}`]), '--', host]
+export function loginArguments({ host, user, port, keyFile }: SshTarget): readonly string[] {
+  const account = [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', `${port}`])]
+  return [...keyArguments(keyFile), ...account, '--', host]
 }

@@ -35,27 +35,37 @@ export function readTime(printed: string): { readonly ms: number; readonly error
 }
 
 /**
- * Returns a note on the host's clock skew, or an empty string if the clock is right.
- * @throws ShoalError `machine-problems`
+ * Returns a note on the host's clock skew, or an empty string if the clock is right. Changes nothing.
+ * @throws ShoalError `machine-problems` if the skew is too large, and no time service could correct it
  */
-export async function checkClock(host: SshHost, mayStartTimeService: boolean, deps: MachineDeps): Promise<string> {
-  const measure = async (): Promise<number> => {
-    const { aheadMs, errorMs } = await clockOffset(host, deps)
-    return Math.abs(aheadMs) - errorMs > SKEW_NOTICE_MS ? aheadMs : 0
-  }
-  let aheadMs = await measure()
+export async function checkClock(host: SshHost, deps: MachineDeps): Promise<string> {
+  const aheadMs = await measureSkew(host, deps)
   if (aheadMs === 0) return ''
-  const note = `clock ${describeOffset(aheadMs)}`
-  const isStarted =
-    mayStartTimeService && (await host.run('! timedatectl set-ntp true 2>/dev/null || echo yes')) === 'yes'
-  const endMs = deps.clock.monotonicMs() + (isStarted ? SYNC_LIMIT_MS : 0)
-  while (Math.abs(aheadMs) > SKEW_MAX_MS && deps.clock.monotonicMs() < endMs) {
-    await deps.clock.sleep(SYNC_POLL_MS, deps.signal)
-    aheadMs = await measure()
+  const canSync = (await host.run('timedatectl show -p CanNTP --value 2>/dev/null || true')) === 'yes'
+  if (!canSync && Math.abs(aheadMs) > SKEW_MAX_MS) throw await skewProblem(host, aheadMs)
+  return `clock ${describeOffset(aheadMs)}${canSync ? ', so its time service will be turned on' : ''}`
+}
+
+/** Turns on the host's time service, if it has one. @throws ShoalError `machine-problems` if the skew stays too large */
+export async function correctClock(host: SshHost, deps: MachineDeps): Promise<void> {
+  await host.run('timedatectl set-ntp true 2>/dev/null || true')
+  const endMs = deps.clock.monotonicMs() + SYNC_LIMIT_MS
+  for (; ; await deps.clock.sleep(SYNC_POLL_MS, deps.signal)) {
+    const aheadMs = await measureSkew(host, deps)
+    if (Math.abs(aheadMs) <= SKEW_MAX_MS) return
+    if (deps.clock.monotonicMs() >= endMs) throw await skewProblem(host, aheadMs)
   }
-  if (Math.abs(aheadMs) <= SKEW_MAX_MS) return isStarted ? `${note}: time service started` : note
+}
+
+/** 0 if the skew is not worth a note. */
+async function measureSkew(host: SshHost, deps: MachineDeps): Promise<number> {
+  const { aheadMs, errorMs } = await clockOffset(host, deps)
+  return Math.abs(aheadMs) - errorMs > SKEW_NOTICE_MS ? aheadMs : 0
+}
+
+async function skewProblem(host: SshHost, aheadMs: number): Promise<Error> {
   const { family = 'apt' } = await readFacts(host)
-  throw machineProblem(
+  return machineProblem(
     `${host.hostname}: its clock is ${describeOffset(aheadMs)}, compared with this computer's, so certificates would ` +
       `be refused. Let it reach a time server: ${installCommand(family, TIME_SERVICE[family])}; ` +
       'timedatectl set-ntp true',

@@ -1,6 +1,8 @@
-import type { SwarmInfo } from '../../api/engine/engine-json.ts'
+import type { Network, SwarmInfo } from '../../api/engine/engine-json.ts'
 import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
+import { messageOf } from '../../base/errors.ts'
 import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, connectToManager } from '../cluster.ts'
+import { SSH_DRIVER } from '../drivers/driver-table.ts'
 import type { KnownMachines } from '../known-machines.ts'
 import { machineProblem, throwIfProblems, waitFor, type MachineDeps } from '../machine-deps.ts'
 import type { Logins, SshHost } from '../ssh/ssh-host.ts'
@@ -9,7 +11,13 @@ import type { Logins, SshHost } from '../ssh/ssh-host.ts'
 export interface TargetCluster {
   readonly name: string
   /** Absent if the cluster has yet to be created. */
-  readonly existing?: { readonly manager: SshHost; readonly swarm: Swarm; readonly nodes: readonly Node[] }
+  readonly existing?: {
+    readonly manager: SshHost
+    readonly swarm: Swarm
+    readonly nodes: readonly Node[]
+    /** Its overlay networks. */
+    readonly networks: readonly Network[]
+  }
 }
 
 export interface FindClusterDeps extends MachineDeps {
@@ -31,8 +39,7 @@ export async function findCluster(
   let manager = hosts.find(({ membership }) => membership?.ControlAvailable === true)?.host
   if (manager === undefined) {
     const name = requestedName ?? onlyCluster(known)
-    if (known.membersOf(name).length > 0)
-      manager = logins.keep(await connectToManager(name, known.membersOf(name), deps))
+    if (known.membersOf(name).length > 0) manager = logins.keep(await connectToKnown(name, deps))
   }
   const api = manager?.api()
   const read = async (): Promise<readonly [Swarm?, (readonly Node[])?]> =>
@@ -48,7 +55,24 @@ export async function findCluster(
   )
   const name = requestedName ?? (swarm === undefined ? DEFAULT_CLUSTER_NAME : nameOfCluster(swarm, known))
   checkClusterName(name, swarm?.ID, known)
-  return manager === undefined || swarm === undefined ? { name } : { name, existing: { manager, swarm, nodes } }
+  if (manager === undefined || swarm === undefined) return { name }
+  const networks = (await manager.api().get('/networks')).filter(({ Driver }) => Driver === 'overlay')
+  return { name, existing: { manager, swarm, nodes, networks } }
+}
+
+/** @throws ShoalError `machine-problems`, with the ways to go on without this cluster */
+async function connectToKnown(name: string, deps: FindClusterDeps): Promise<SshHost> {
+  const members = deps.known.membersOf(name)
+  try {
+    return await connectToManager(name, members, deps)
+  } catch (error) {
+    deps.signal.throwIfAborted()
+    // Removing a driver's machines would delete them at their provider.
+    const forget = members.every(({ Driver }) => Driver === SSH_DRIVER)
+      ? `If that cluster is gone, as after a reinstallation, forget it: shoal machine rm --force ${name}\n`
+      : ''
+    throw machineProblem(`${messageOf(error)}\n${forget}To create another cluster, add --cluster NAME`)
+  }
 }
 
 /**

@@ -47,5 +47,5 @@ export function nameProblems(hosts: readonly InspectedHost[]): readonly string[]
 }
 
 export function nameConflictMessage(ssh: string, name: string, other: string): string {
-  return `${ssh}: its host name "${name}" is also that of ${other}. Rename it there: hostnamectl set-hostname NAME`
+  return `${ssh}: its host name "${name}" is also that of ${other}. Rename it there: sudo hostnamectl set-hostname NAME`
 }

@@ -28,10 +28,14 @@ export interface HostFacts {
   readonly dockerContainers: number
 }
 
+/** Reads a script's KEY=VALUE lines. @returns the function that gives all values of a key */
+export function valuesIn(output: string): (key: string) => readonly string[] {
+  const lines = output.split('\n')
+  return key => lines.flatMap(line => (line.startsWith(`${key}=`) ? [line.slice(key.length + 1)] : []))
+}
+
 export async function readFacts(host: Pick<SshHost, 'run'>): Promise<HostFacts> {
-  const lines = (await host.run([checkHostScript(), INSTALLED_VERSION, FACTS].join('\n'))).split('\n')
-  const all = (key: string): readonly string[] =>
-    lines.flatMap(line => (line.startsWith(`${key}=`) ? [line.slice(key.length + 1)] : []))
+  const all = valuesIn(await host.run([checkHostScript(), INSTALLED_VERSION, FACTS].join('\n')))
   const one = (key: string): string => all(key)[0] ?? ''
   return {
     system: one('system'),

@@ -39,6 +39,17 @@ export function assignRoles(requested: readonly (Role | undefined)[], managers: 
   return requested.map(role => role ?? (free-- > 0 ? 'manager' : 'worker'))
 }
 
+/** The role of each host that is not a member yet. */
+export function rolesOf<Host extends { readonly role: Role | undefined; readonly nodeId: string | undefined }>(
+  hosts: readonly Host[],
+  nodes: readonly Node[],
+): ReadonlyMap<Host, Role | undefined> {
+  const nonMembers = hosts.filter(({ nodeId }) => nodeId === undefined)
+  const requested = nonMembers.map(({ role }) => role)
+  const roles = assignRoles(requested, nodes.filter(({ Spec }) => Spec?.Role === 'manager').length)
+  return new Map(nonMembers.map((host, at) => [host, roles[at]]))
+}
+
 function addresses(address: string, port: number): object {
   return {
     ListenAddr: withPort(familyOf(address) === 4 ? '0.0.0.0' : '::', port),
@@ -72,6 +83,16 @@ export async function joinCluster(
     RemoteAddrs: nodes.filter(isNodeReady).flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? []),
     JoinToken: role === 'manager' ? JoinTokens?.Manager : JoinTokens?.Worker,
   })
+}
+
+/** Gives a cluster's only node another address. Its manager restarts, and its tasks keep running. */
+export async function announceAddress(host: SshHost, address: string, deps: MachineDeps): Promise<void> {
+  await host.api().post('/shoal/swarm/announce', undefined, { remoteAddrs: '', advertiseAddr: address })
+  await waitFor(`${host.hostname} to be ready at ${address}`, NODE_LIMIT_MS, deps, async () =>
+    (await host.api().get('/nodes')).find(
+      node => isNodeReady(node) && node.Status?.Addr === address && node.ManagerStatus?.Addr?.startsWith(`${address}:`),
+    ),
+  )
 }
 
 export async function waitUntilReady(manager: SshHost, id: string, name: string, deps: MachineDeps): Promise<Node> {

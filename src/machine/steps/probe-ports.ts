@@ -4,8 +4,14 @@ import { onAll } from '../machine-deps.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { withArguments } from '../ssh/with-arguments.ts'
 import { TEXT as PROBE_PORTS } from '../scripts/probe-ports.sh.js'
+import { isPrivate } from './cluster-address.ts'
 
 const TABLE = 'inet shoal_probe'
+/** How a new host, and the nodes of a cluster, get their public addresses. */
+const BY_LOGIN = 'Log in by its public address and without a jump host, or connect the hosts by a VPN and add --private'
+const BY_HAND =
+  'Connect the hosts by a VPN and add --private. Or run "shoal swarm update --encrypted-networks true", and then on ' +
+  'each node "shoal swarm announce --advertise-addr ITS_PUBLIC_ADDRESS"'
 
 /** Such as `4789/udp`. */
 export type Port = `${number}/${'tcp' | 'udp'}`
@@ -115,6 +121,8 @@ function canonical(address: string): string {
 export function describeBlocked({ to, from, port, isLocal }: Blocked, triedOpeningFirewall: boolean): string {
   const names = from.map(({ host }) => host.hostname).join(', ')
   const addresses = from.map(({ address }) => address).join(', ')
+  if (!isLocal && isPrivate(to.address) && !from.some(({ address }) => isPrivate(address)))
+    return `${to.host.hostname}: ${names} cannot reach its private address ${to.address}. ${to.isNew ? BY_LOGIN : BY_HAND}`
   const hint = triedOpeningFirewall ? '' : ', or add --open-firewall'
   const text = isLocal
     ? `its own firewall drops ${port} from ${names}. Open it for ${addresses}${hint}`

@@ -52,6 +52,7 @@ test('wrong usage is refused before any login', async () => {
   const refused = [
     [['add'], /name the hosts/],
     [['add', '--count', '2', 'tern'], /--count needs --driver/],
+    [['add', '-i', 'nowhere.pem', 'tern'], /--ssh-key: nowhere\.pem does not exist/],
     [['add', '--private', '10.0.0.0/8; reboot', 'tern'], /a subnet such as/],
     [['add', '--driver', 'virtualbox', 'one'], /unknown driver "virtualbox": use ssh/],
     [['ls', '--driver', 'aws'], /--driver needs --left-over/],

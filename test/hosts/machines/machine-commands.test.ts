@@ -10,7 +10,7 @@ import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { run } from '../../support/lab.ts'
 import { eventually, until } from '../../support/until.ts'
-import { Machines, packageFile, succeeded, TEST_MS, WHOLE_MACHINES, whyNoMachines } from './machines.ts'
+import { Machines, nextPackage, packageFile, succeeded, TEST_MS, WHOLE_MACHINES, whyNoMachines } from './machines.ts'
 import { LAB_KEY, SshUser } from './ssh-user.ts'
 
 const MANAGERS = [1, 2, 3]
@@ -211,17 +211,8 @@ test('a second home folder reaches everything after attach', options, async t =>
   assert.deepEqual(listed.match(/(?<=Running +)\w+/g)?.sort(), ['leader', 'manager', 'manager', 'worker', 'worker'])
 })
 
-/** The same package with a higher version and newer files. */
-async function nextPackage(): Promise<string> {
-  const script = `cd "$2"; dpkg-deb -R "$1" next; sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
-    echo next >next/usr/share/doc/shoal/next; (cd next; md5sum usr/share/doc/shoal/next >>DEBIAN/md5sums)
-    find next -type f -exec touch {} +; dpkg-deb --root-owner-group -Zzstd -z1 -b next next.deb; rm -r next`
-  await succeeded(run('sh', ['-ec', script, 'sh', await packageFile(), machines.folder]))
-  return join(machines.folder, 'next.deb')
-}
-
 test('an upgrade of three managers and two workers under load loses no request', options, async t => {
-  const upgrade = ['machine', 'upgrade', '--package', await nextPackage()]
+  const upgrade = ['machine', 'upgrade', '--package', await nextPackage(machines.folder)]
   const leader = /^(m\d) Ready Leader$/m.exec(await nodes())?.[1]
   const tasks = async (): Promise<string> => machines.sh(1, 'docker service ps -q web')
   const was = await tasks()

@@ -92,6 +92,18 @@ export class Machines implements AsyncDisposable {
     await this.machine(['put', machine, await packageFile(), '/tmp/shoal.deb'])
     await this.sh(machine, 'DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /tmp/shoal.deb')
   }
+  async addSudoUser(machine: number, name: string, publicKey: string): Promise<void> {
+    await this.sh(
+      machine,
+      `useradd -m ${name}; echo '${name} ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/${name}; mkdir /home/${name}/.ssh
+      echo '${publicKey.trim()}' >/home/${name}/.ssh/authorized_keys`,
+    )
+  }
+  /** For a system container, since this machine's kernel may lack WireGuard. */
+  async addWireGuardProgram(machine: number): Promise<void> {
+    await this.machine(['put', machine, '/usr/bin/wireguard-go', '/usr/bin'])
+    await this.sh(machine, 'mkdir -p /dev/net; [ -e /dev/net/tun ] || mknod /dev/net/tun c 10 200')
+  }
   /** Debian's busybox as a root file system, at /tmp/busybox.tar. */
   async putBusybox(machine: number): Promise<void> {
     const tar = join(this.#lab.folder, `busybox${machine}.tar`)
@@ -131,4 +143,13 @@ export async function succeeded(output: Promise<Output>): Promise<string> {
 let made: Promise<string> | undefined
 export async function packageFile(): Promise<string> {
   return (made ??= Promise.resolve(process.env['SHOAL_PACKAGE'] ?? debianPackage()))
+}
+
+/** The same package with a higher version and newer files. */
+export async function nextPackage(folder: string): Promise<string> {
+  const script = `cd "$2"; dpkg-deb -R "$1" next; sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
+    echo next >next/usr/share/doc/shoal/next; (cd next; md5sum usr/share/doc/shoal/next >>DEBIAN/md5sums)
+    find next -type f -exec touch {} +; dpkg-deb --root-owner-group -Zzstd -z1 -b next next.deb; rm -r next`
+  await succeeded(run('sh', ['-ec', script, 'sh', await packageFile(), folder]))
+  return join(folder, 'next.deb')
 }

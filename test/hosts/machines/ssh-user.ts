@@ -49,6 +49,16 @@ export class SshUser {
     appendFileSync(this.#config, `${lines.join('\n')}\n`)
   }
 
+  /**
+   * Installs the command line as `shoal` in this person's PATH, and returns what that printed. The machines' network
+   * does not reach npm's registry, so it also fills npm's cache for the build of a package.
+   */
+  async installCli(): Promise<string> {
+    const script = `npm run install:cli -- --prefix "$HOME"
+      node "$HOME/lib/node_modules/shoal-cli/source/deploy/package/download.mjs" amd64 "$TMPDIR/downloads"`
+    return succeeded(run('sh', ['-ec', script], { env: this.environment, timeoutMs: TEST_MS }))
+  }
+
   async run(command: readonly string[], input = ''): Promise<Output> {
     return run('ip', ['netns', 'exec', this.#lan, ...command], { env: this.environment, timeoutMs: TEST_MS, input })
   }

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { printable } from '../../../base/text/printable.ts'
 import { KnownMachines, type KnownMachine } from '../../../machine/known-machines.ts'
 import type { MachineDeps } from '../../../machine/machine-deps.ts'
@@ -24,6 +26,12 @@ export function machineDeps({ environment, clock, signal, stdout }: CliContext):
     report: (machine, step, text) =>
       stdout.write(`${machine.padEnd(NAME_WIDTH)} ${step.padEnd(STEP_WIDTH)} ${printable(text)}\n`),
   }
+}
+
+/** The absolute path of `--ssh-key`, since later commands run in other folders. */
+export function keyFileOf(given: string | undefined): string | undefined {
+  if (given !== undefined && !existsSync(given)) throw badUsage(`--ssh-key: ${given} does not exist`)
+  return given === undefined ? undefined : resolve(given)
 }
 
 /** The machine of that name; without a name, the only one. */

@@ -1,7 +1,8 @@
 import { isAbsolute } from 'node:path'
-import { KnownMachines } from '../../../machine/known-machines.ts'
+import { keyArguments } from '../../../client/ssh-connection.ts'
+import { KnownMachines, loginOf } from '../../../machine/known-machines.ts'
 import { programMissing } from '../../../machine/ssh/run-tool.ts'
-import { describeTarget, loginArguments, parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
+import { describeTarget, loginArguments } from '../../../machine/ssh/ssh-target.ts'
 import { runProgram } from '../../../system/run-program.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -17,7 +18,7 @@ export const MACHINE_SSH = command({
   endsAtWord: true,
   run: async (context, { words: [name, ...rest] }) => {
     // Drop the "--", so that ssh accepts the user's SSH options after the host name.
-    const login = loginArguments(parseSshTarget(namedMachine(context, name).SSH)).filter(word => word !== '--')
+    const login = loginArguments(loginOf(namedMachine(context, name))).filter(word => word !== '--')
     await runInTerminal(context, 'ssh', [...login, ...rest])
   },
 })
@@ -35,7 +36,7 @@ export const MACHINE_SCP = command({
     const known = new KnownMachines(context.environment)
     const places = words.map(word => {
       const [, name, path = word] = isAbsolute(word) ? [] : (/^([^/:]+):(.*)$/s.exec(word) ?? [])
-      return { target: name === undefined ? undefined : parseSshTarget(known.get(name).SSH), path }
+      return { target: name === undefined ? undefined : loginOf(known.get(name)), path }
     })
     const ports = new Set(places.flatMap(({ target }) => (target === undefined ? [] : [target.port])))
     if (ports.size > 1) throw badUsage('the machines have different SSH ports: copy to this computer first')
@@ -46,8 +47,12 @@ export const MACHINE_SCP = command({
       return `${describeTarget(login)}:${path}`
     })
     const options = [...(flags.recursive ? ['-r'] : []), ...(flags.quiet ? ['-q'] : [])]
-    const portOption = port === undefined ? [] : flags.delta ? ['-e', `ssh -p ${port}`] : ['-P', `${port}`]
-    await runInTerminal(context, flags.delta ? 'rsync' : 'scp', [...options, ...portOption, '--', ...paths])
+    const keys = places.flatMap(({ target }) => keyArguments(target?.keyFile))
+    const login = [...keys, ...(port === undefined ? [] : [flags.delta ? '-p' : '-P', `${port}`])]
+    // rsync splits its command at spaces, and takes a doubled quote as a quote.
+    const shell = ['ssh', ...login].map(word => (/[\s'"]/.test(word) ? `'${word.replaceAll("'", "''")}'` : word))
+    const loginOptions = flags.delta && login.length > 0 ? ['-e', shell.join(' ')] : login
+    await runInTerminal(context, flags.delta ? 'rsync' : 'scp', [...options, ...loginOptions, '--', ...paths])
   },
 })
 

@@ -7,7 +7,6 @@ import { finishSwarm } from '../../../machine/adopt/finish-swarm.ts'
 import { adoptHostOf, setUpShoal } from '../../../machine/adopt/over-ssh.ts'
 import { KnownMachines } from '../../../machine/known-machines.ts'
 import { Logins, type SshHost } from '../../../machine/ssh/ssh-host.ts'
-import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
 import { askHidden, confirm } from '../../ask.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command, type Input } from '../../command/command.ts'
@@ -58,7 +57,7 @@ async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<v
   checkUsage(input)
   const secrets = await readSecretFiles(flags.secret)
   const known = new KnownMachines(context.environment)
-  const targets = words.map(word => parseSshTarget(known.find(word)?.SSH ?? word))
+  const targets = words.map(word => known.loginFor(word))
   await using logins = new Logins(machineDeps(context))
   const sshHosts = new Set<SshHost>()
   for (const target of targets) sshHosts.add(await logins.open(target))
