@@ -16,6 +16,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   'wait or abort': "signal.addEventListener('abort', () => reject(signal.reason))",
   'run a program': "import { execFile } from 'node:child_process'",
   'replace a file': 'const fresh = `${path}.new`\nwriteFileSync(fresh, text)\nrenameSync(fresh, path)',
+  'copy a file that may shrink meanwhile': "import { copyFile } from 'node:fs/promises'",
   'fetch a URL': 'await fetch(url)',
   "read Node's private properties": 'socket._handle.fd',
   'compute a SHA-256': "createHash('sha256')",

@@ -73,6 +73,20 @@ export const JOBS: readonly Job[] = [
     },
   },
   {
+    job: 'copy a file that may shrink meanwhile',
+    home: 'src/features/volumes/node/transfer/mirror-file.ts',
+    sign: /import \{[^}]*\b(copyFile|cp)(Sync)?\b[^}]*\} from 'node:fs/,
+    exceptions: {
+      'agent/build/copy/copy-tree.ts': "copies from layers and the builder's own copy of a context",
+      'agent/build/copy/shared-files.ts': 'copies from a layer',
+      'agent/build/remote-context.ts': 'copies a finished download',
+      'agent/engine/plugin/plugin-registry.ts': 'copies a finished download',
+      'agent/engine/snapshot/copy-snapshotter.ts': 'copies a layer',
+      'src/node/retired-state.ts': "copies the daemon's own file, without yielding",
+      'src/platform/storage/level-store.ts': 'copies a database that is closed',
+    },
+  },
+  {
     job: "read Node's private properties",
     home: 'src/base/node-internals.ts',
     sign: /\b(_handle|_(read|writ)ableState|_httpMessage|getCurrentBuffer|secureConnecting|process\.binding)\b/,

@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -13,6 +14,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { SeededRandom } from '../../../../platform/clock/seeded-random.ts'
 import { mirrorFile } from './mirror-file.ts'
 
@@ -49,3 +51,34 @@ test(
       assert.deepEqual([await mirror(name), existsSync(path(`into/${name}`))], [false, false], name)
   },
 )
+
+/** Starts to mirror a new file, and returns once its target exists. */
+async function startMirror(name: string, signal: AbortSignal): Promise<{ readonly ended: Promise<boolean> }> {
+  writeFileSync(path(`from/${name}`), Buffer.alloc(128 * MIB, 1))
+  const ended = mirrorFile(path('from'), path('into'), name, signal)
+  while (!statSync(path(`into/${name}`), { throwIfNoEntry: false })?.size) await setImmediate()
+  return { ended }
+}
+
+test('the copy of a new file ends though the file shrinks meanwhile', { skip, timeout: 20_000 }, async t => {
+  const { ended } = await startMirror('shrinking', t.signal)
+  truncateSync(path('from/shrinking'), MIB)
+  // Frees a thread that waits for the missing bytes.
+  t.after(() => truncateSync(path('from/shrinking'), 128 * MIB))
+  assert.equal(await ended, true)
+  await mirror('shrinking')
+  assert(readFileSync(path('into/shrinking')).equals(Buffer.alloc(MIB, 1)))
+})
+
+test('the copy of a new file can be cancelled', { skip }, async () => {
+  const cancel = new AbortController()
+  const { ended } = await startMirror('cancelled', cancel.signal)
+  cancel.abort()
+  await assert.rejects(ended, { name: 'AbortError' })
+})
+
+test('zeros of a new file do not become holes', { skip }, async () => {
+  writeFileSync(path('from/zeros'), Buffer.alloc(2 * MIB))
+  assert.equal(await mirror('zeros'), true)
+  assert(statSync(path('into/zeros')).blocks * 512 >= 2 * MIB)
+})

@@ -1,5 +1,5 @@
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync, realpathSync } from 'node:fs'
-import { copyFile, open, type FileHandle } from 'node:fs/promises'
+import { open, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { transferFailedError } from './source.ts'
 
@@ -12,6 +12,7 @@ const BLOCK_BYTES = 64 * 1024
 const READERS = 3
 /** See open(2). Opens a path without side effects, even if a container has made it lead to a device. */
 const O_PATH = 0o10000000
+const NOTHING = Buffer.alloc(0)
 
 /**
  * Gives a file below `into` the content of the same file below `from`, and writes only the blocks that differ. This is
@@ -22,10 +23,9 @@ const O_PATH = 0o10000000
 export async function mirrorFile(from: string, into: string, name: string, signal: AbortSignal): Promise<boolean> {
   const pair = findPair(from, into, name)
   if (pair === undefined) return false
-  const source = `/proc/self/fd/${pair.fd}`
   try {
     signal.throwIfAborted()
-    await (pair.isNew ? copyFile(source, pair.target) : patch(source, pair.target, signal))
+    await patch(pair, signal)
     return true
   } catch (error) {
     throw (error as NodeJS.ErrnoException).code === 'ENOSPC' ? transferFailedError('the disk is full', error) : error
@@ -64,9 +64,10 @@ function findPair(from: string, into: string, name: string): FilePair | undefine
   return undefined
 }
 
-async function patch(sourcePath: string, targetPath: Buffer, signal: AbortSignal): Promise<void> {
-  await using source = await open(sourcePath, 'r')
-  await using target = await open(targetPath, 'r+')
+/** Also copies new files: Node's copyFile never returns if its source shrinks, and cannot be cancelled. */
+async function patch({ fd, target: path, isNew }: FilePair, signal: AbortSignal): Promise<void> {
+  await using source = await open(`/proc/self/fd/${fd}`, 'r')
+  await using target = await open(path, isNew ? 'wx' : 'r+', 0o600)
   const { size } = await source.stat()
   await target.truncate(size)
   let next = 0
@@ -80,7 +81,7 @@ async function patch(sourcePath: string, targetPath: Buffer, signal: AbortSignal
         target,
         offset,
         await readAt(source, wanted, offset),
-        await readAt(target, present, offset),
+        isNew ? NOTHING : await readAt(target, present, offset),
       )
     }
   }
