@@ -8,9 +8,12 @@ const DISK_FULL = anyOfPatterns(
   // OpenSSH reports a full disk or an exceeded quota only with this generic message.
   'Write: sftp: "Failure"',
 )
+/** Only words the error and saves the retries. Other servers refuse in other words, so no fallback may depend on it. */
 const ACCESS_DENIED = anyOfPatterns(
   'permission denied|read-only file system',
   'access ?denied|access key|signature (?:we calculated )?does ?not ?match|forbidden',
+  // Amazon S3 and Backblaze B2.
+  'not authorized to perform|not entitled',
 )
 const CONNECTION_ERROR_PATTERN = anyOfPatterns(
   'connection (?:refused|reset|lost|closed|timed out)|i/o timeout|broken pipe|\\bEOF\\b',

@@ -153,13 +153,14 @@ export async function retryWhileLocked<T>(
       if (!hasCode(error, LOCKED_ERROR_CODE) || (attempt > 0 && clock.monotonicMs() >= endMs)) throw error
     }
     if (attempt > 0) await clock.sleep(LOCK_RETRY_MS, signal)
-    await restic.run(['unlock', '-q'], signal)
+    // A key that may not delete fails here. The next attempt shows whether a lock is still in the way.
+    await restic.run(['unlock', '-q'], signal).catch(() => signal.throwIfAborted())
   }
 }
 
 /**
  * Runs `restic restore` with a shared lock, which keeps a prune from deleting the packs that it reads. Falls back to no
- * lock if the repository is read-only, full or stays locked: a lost host's lock must not block a recovery.
+ * lock if it cannot take one: a read-only key, a full repository or a lost host's lock must not block a recovery.
  */
 export async function restoreSnapshot(
   restic: Restic,
@@ -169,10 +170,32 @@ export async function restoreSnapshot(
 ): Promise<void> {
   const run = (...more: string[]): Promise<unknown> =>
     restic.run(['restore', '-q', '--target', '.', ...more, ...args], signal, { volumes, isWritable: true })
+  if (await readsOnlyWithoutLock(restic, signal)) return void (await run('--no-lock'))
   await retryWhileLocked(restic, () => run(), signal).catch((error: unknown) => {
-    if (!hasCode(error, 'backup-repository-refused', 'backup-repository-full', LOCKED_ERROR_CODE)) throw error
+    if (!hasCode(error, LOCKED_ERROR_CODE)) throw error
     return run('--no-lock')
   })
+}
+
+/**
+ * Tries the same read with and without a lock, since each server refuses a write in its own words. It first waits for
+ * the lock of another restic, which restic looks for before it writes its own.
+ */
+async function readsOnlyWithoutLock(restic: Restic, signal: AbortSignal): Promise<boolean> {
+  const succeeds = (read: Promise<unknown>): Promise<boolean> =>
+    read.then(
+      () => true,
+      () => (signal.throwIfAborted(), false),
+    )
+  const read = (...more: string[]): Promise<unknown> => restic.run(['cat', 'config', ...more], signal)
+  return !(await succeeds(retryWhileLocked(restic, () => read(), signal))) && succeeds(read('--no-lock'))
+}
+
+/** Newer versions of `restic forget` succeed though the server has refused to delete. */
+export function assertForgotten(ids: readonly string[], remaining: readonly { readonly id: string }[]): void {
+  const kept = ids.find(id => remaining.some(each => each.id.startsWith(id)))
+  if (kept !== undefined)
+    throw resticFailedError(`snapshot ${kept.slice(0, 8)} is still there; check that the key may delete`)
 }
 
 /** Whether the repository is a folder on the file system of this host's data, and so would be lost with it. */

@@ -1,7 +1,7 @@
 /** How the cluster's backups appear among the snapshots of a restic repository. */
 import type { BackupEntry, BackupReason } from '../../../api/generated/cluster-backups.ts'
 import { keepOptions } from '../../../api/swarm/volume/volume-labels.ts'
-import { Restic, retryWhileLocked } from '../../../daemon/restic/restic.ts'
+import { assertForgotten, Restic, retryWhileLocked } from '../../../daemon/restic/restic.ts'
 import { SNAPSHOT_POOL } from '../model.ts'
 
 /** Volume snapshots are tagged `shoal`, so earlier versions overlook these. */
@@ -77,6 +77,7 @@ export async function forgetEntries(
     retryWhileLocked(restic, () => restic.run(args, signal), signal)
   await run(['forget', '-q', ...ids])
   const all = await listSnapshots(restic, signal)
+  assertForgotten(ids, all)
   const used = new Set(entriesIn(all).flatMap(({ snapshots }) => snapshots))
   const isUnused = (snapshot: Snapshot): boolean =>
     valuesOf(snapshot, 'series')[0]?.endsWith(`/${SNAPSHOT_POOL}`) === true &&

@@ -15,6 +15,7 @@ import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
 import {
   isOnSameDisk,
   LOCKED_ERROR_CODE,
+  assertForgotten,
   retryWhileLocked,
   SPARSE_LIST_FILE_NAME,
   type Restic,
@@ -85,8 +86,10 @@ export async function saveBackup(
     if (isTagged && confirmed.length > 0 && (await tagComplete(restic, confirmed, signal)))
       snapshots = await findSnapshots(restic, [series], signal)
     const leftovers = leftoverSnapshots(snapshots).map(each => each.id)
-    if (leftovers.length > 0)
+    if (leftovers.length > 0) {
       await retryWhileLocked(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
+      assertForgotten(leftovers, await findSnapshots(restic, [series], signal))
+    }
     const rules = keepOptions(request.keep) ?? []
     const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
     if (rules.length > 0) await retryWhileLocked(restic, () => restic.run(forget, signal), signal)
@@ -161,14 +164,18 @@ async function saveSnapshot(
  */
 async function tagComplete(restic: Restic, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
   const args = ['tag', '-q', '--remove', INCOMPLETE_TAG, '--add', COMPLETE_TAG, ...ids]
+  const areTagged = async (): Promise<boolean> => {
+    const complete = await findSnapshots(restic, [COMPLETE_TAG], signal)
+    return ids.every(id => complete.some(({ original }) => original?.startsWith(id)))
+  }
   const tag = async (attempt: number): Promise<boolean> => {
     for (const options of [[], ['--no-lock']]) {
       try {
         await restic.run([...args, ...options], signal)
         return true
       } catch (error) {
-        // A key that may not delete fails only after the tagged snapshot is saved. The caller looks for that one.
-        if (hasCode(error, 'backup-repository-refused')) return true
+        // A key that may not delete fails only after the tagged snapshot is saved.
+        if (!hasCode(error, LOCKED_ERROR_CODE) && (await areTagged().catch(() => false))) return true
         // No `--no-lock` on the first attempt: the lock may be a dead process's, and would not prevent a prune.
         if (attempt === 0 || !hasCode(error, LOCKED_ERROR_CODE) || messageOf(error).includes('locked exclusively'))
           throw error
