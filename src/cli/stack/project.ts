@@ -21,7 +21,10 @@ import { stackServices } from './stack-services.ts'
 
 const HASH_LENGTH = 24
 
-export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes'> {
+export interface ReadOptions extends Pick<
+  ProjectOptions,
+  'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths'
+> {
   /** The folder of the first Compose file. */
   readonly folder: string
   /** Whether writable relative mounts may stay bind mounts when the cluster is only this computer. */
@@ -40,7 +43,16 @@ export async function readProject(
   context: CliContext,
   stack: string,
   model: StackModel,
-  { folder, mayBind = true, usesStackSemantics, hostNodes, unchanged, deployedVolumes, info }: ReadOptions,
+  {
+    folder,
+    mayBind = true,
+    usesStackSemantics,
+    hostNodes,
+    unchanged,
+    deployedVolumes,
+    deployedPaths,
+    info,
+  }: ReadOptions,
 ): Promise<Project> {
   const api = context.api()
   const { Name, Swarm } = info ?? (await api.get('/info'))
@@ -58,6 +70,7 @@ export async function readProject(
     hostNodes,
     unchanged,
     deployedVolumes,
+    deployedPaths,
     ...(usesStackSemantics !== true && { sops }),
   }
   const project = await sops.run(() => adaptProject(model, options))

@@ -198,7 +198,7 @@ function mountTargetsOf(spec: ServiceSpec | undefined | null): readonly string[]
 
 /**
  * Reads what the next deployment must respect of the deployed stack: the services whose tasks must not be replaced, the
- * nodes that hold bind-mounted data, and the mounted volumes.
+ * nodes that hold bind-mounted data, and the mounted volumes and host paths.
  */
 export async function readDeployedConstraints(
   context: CliContext,
@@ -206,14 +206,17 @@ export async function readDeployedConstraints(
   model: StackModel,
   running: readonly Service[],
   removed: RemovedServicesJson,
-): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes'>> {
-  const hasHostData = Object.values(model.services).some(({ volumes }) => volumes?.some(isHostData))
+): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths'>> {
+  const deployedPaths = running.flatMap(({ Spec }) => writableHostPaths(Spec))
+  const hasHostData =
+    deployedPaths.length > 0 || Object.values(model.services).some(({ volumes }) => volumes?.some(isHostData))
   const [unchanged, hostNodes] = await Promise.all([
     servicesToKeepUnchanged(context, stack, model, running),
     hasHostData ? readHostNodes(context, stack, running, removed) : undefined,
   ])
   const mounts = running.flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
-  return { unchanged, hostNodes, deployedVolumes: new Set(mounts.map(({ Source = '' }) => nameInStack(stack, Source))) }
+  const deployedVolumes = new Set(mounts.map(({ Source = '' }) => nameInStack(stack, Source)))
+  return { unchanged, hostNodes, deployedVolumes, deployedPaths }
 }
 
 /**
@@ -263,7 +266,10 @@ async function readHostNodes(
   // use its daemon's host.
   const first = hostnames.get((usable.find(({ ID }) => ID === Swarm?.NodeID) ?? usable[0] ?? nodes[0])?.ID)
   const nodesOf = ({ ID, Spec }: Service): readonly string[] => {
-    const pinned = pinnedHosts(Spec?.TaskTemplate?.Placement?.Constraints)
+    const constraints = Spec?.TaskTemplate?.Placement?.Constraints ?? []
+    // On the only node, `up` pins by id. A stopped service has no task that would tell its node.
+    const byId = nodes.filter(node => constraints.includes(`node.id==${node.ID}`))
+    const pinned = [...new Set([...pinnedHosts(constraints), ...byId.flatMap(node => hostnames.get(node.ID) ?? [])])]
     if (pinned.length > 0) return pinned
     const serviceTasks = tasks
       .filter(({ ServiceID, NodeID }) => ServiceID === ID && hostnames.has(NodeID))

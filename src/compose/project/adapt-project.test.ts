@@ -267,6 +267,28 @@ test('on the only node, what cannot travel stays a bind mount, and its service s
   assert.match(await refusal(mounting('./a.conf:/a.conf'), {}, { localNode: 'n1' }), /does not exist/)
 })
 
+test('a data folder that the deployed stack writes stays a bind mount on its node', async () => {
+  const compose = `services:
+  web: {image: x, volumes: ['./data/pg:/data', './other:/other'], deploy: {placement: {constraints: [node.role==manager]}}}
+  reader: {image: x, volumes: ['./data/pg/wal:/wal:ro']}`
+  using folder = new ProjectFolder({ 'compose.yaml': compose, 'data/pg/wal/1': 'x' })
+  const deployedAt = (path: string): Promise<Project> => {
+    const hostNodes = { running: new Map(), writers: new Set<string>(), paths: new Map([[path, 'h2']]), first: 'h1' }
+    return adaptFolder(folder, { deployedPaths: [path], hostNodes })
+  }
+  for (const path of ['data/pg', 'data/pg/wal', 'data', '.']) {
+    const { model, data } = await deployedAt(join(folder.path, path))
+    assert.deepEqual(
+      data.map(each => each.path),
+      path === '.' ? [] : ['./other'],
+      path,
+    )
+    for (const { volumes, deploy } of Object.values(model.services))
+      assert.deepEqual([volumes?.[0]?.type, deploy?.placement?.constraints?.at(-1)], ['bind', 'node.hostname==h2'])
+  }
+  for (const path of ['data/pg2', '..']) assert.equal((await deployedAt(join(folder.path, path))).data.length, 2, path)
+})
+
 test('a missing source, a dangling link and a huge source are refused', async () => {
   assert.match(await refusal(mounting('./a.conf:/etc/a.conf')), /:1:\d+: .*\.\/a\.conf does not exist/)
   assert.match(await refusal(mounting('./sql:/docker-entrypoint-initdb.d')), /does not exist/)

@@ -8,7 +8,7 @@ import { withOverlays } from './adapt-networks.ts'
 import { keepsImageVolumes, withComposeDefaults, withAnonymousVolumesNamed } from './adapt-services.ts'
 import { checkConversion, checkPortability, type ClusterFacts } from './check-project.ts'
 import { clusterKey, withClusterNames } from './cluster-names.ts'
-import { withDataVolumes, type DataFolder } from './data-folders.ts'
+import { withBoundFolders, withDataVolumes, type DataFolder } from './data-folders.ts'
 import { withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { DATA_PURPOSES, PURPOSES } from './mount-purpose.ts'
@@ -29,6 +29,8 @@ export interface ProjectOptions extends ClusterFacts {
   readonly unchanged?: ReadonlySet<string> | undefined
   /** The keys of the volumes that the deployed stack mounts. */
   readonly deployedVolumes?: ReadonlySet<string> | undefined
+  /** The host paths that the deployed stack writes. */
+  readonly deployedPaths?: readonly string[] | undefined
 }
 export interface Project {
   readonly stack: string
@@ -71,7 +73,9 @@ function applyComposeSemantics(
   checkPortability(loaded, root, options, faults)
   const named = withAnonymousVolumesNamed(withOverlays(loaded, faults), faults)
   const { model: withVolumes, folders: data } =
-    localNode === undefined ? withDataVolumes(named, options, faults) : { model: named, folders: [] }
+    localNode === undefined
+      ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
+      : { model: named, folders: [] }
   const placed = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
   const written = writtenSources(named, DATA_PURPOSES)
   return {

@@ -7,6 +7,7 @@ import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { reporterAt } from './reporter.ts'
+import { withConstraint, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
 import { DATA_PURPOSES } from './mount-purpose.ts'
@@ -37,6 +38,9 @@ interface ProjectLayout {
   readonly root: string
   /** The keys of the volumes that the deployed stack mounts. */
   readonly deployedVolumes?: ReadonlySet<string> | undefined
+  /** The host paths that the deployed stack writes. */
+  readonly deployedPaths?: readonly string[] | undefined
+  readonly hostNodes?: HostNodes | undefined
 }
 
 interface RelativeMount {
@@ -47,26 +51,61 @@ interface RelativeMount {
   readonly source: string
 }
 
+/**
+ * Turns the data folders that the deployed stack writes through bind mounts into host paths of their node. A copy would
+ * miss later writes, and a rollback would return to the folder without the writes to the copy.
+ */
+export function withBoundFolders(model: StackModel, layout: ProjectLayout, faults: Faults): StackModel {
+  const uses = relativeMountsOf(model)
+  const bound = outermostData(uses, layout).flatMap(use => {
+    const path = deployedPathOf(use, layout)
+    if (path === undefined) return []
+    const node = layout.hostNodes?.paths?.get(path)
+    reporterAt(model, faults, ['services', use.name, 'volumes', use.at]).warn(
+      [],
+      `${use.mount.relative?.path} stays a bind mount${node === undefined ? '' : ` on node ${node}`}, since the stack ` +
+        'writes to it. To copy it into a volume, run shoal compose down first',
+    )
+    return { source: use.source, node }
+  })
+  return mapServices(model, (service, name) =>
+    uses.reduce((result, use) => {
+      const folder = use.name === name ? bound.find(({ source }) => isWithin(source, use.source)) : undefined
+      if (folder === undefined) return result
+      const { relative: _, ...mount } = use.mount
+      const volumes = result.volumes?.with(use.at, { ...mount, bind: { create_host_path: true, ...mount.bind } })
+      const changed = { ...result, volumes }
+      return folder.node === undefined ? changed : withConstraint(changed, `node.hostname==${folder.node}`)
+    }, service),
+  )
+}
+
+/** The deployed host path that is the folder, a part of it, or a folder of the project above it. */
+function deployedPathOf({ mount, source }: RelativeMount, layout: ProjectLayout): string | undefined {
+  if (layout.deployedVolumes?.has(volumeKeyOf(mount, layout.folder)) === true) return undefined
+  const folder = withoutLinks(source)
+  return layout.deployedPaths?.find(deployed => {
+    const path = withoutLinks(deployed)
+    return isWithin(folder, path) || (isWithin(path, folder) && isWithin(layout.root, path))
+  })
+}
+
+function withoutLinks(path: string): string {
+  try {
+    return realpathSync.native(path)
+  } catch {
+    return path
+  }
+}
+
 /** Gives each outermost data folder a volume. All mounts of the folder, or of a part of it, mount that volume. */
 export function withDataVolumes(
   model: StackModel,
   layout: ProjectLayout,
   faults: Faults,
 ): { readonly model: StackModel; readonly folders: readonly DataFolder[] } {
-  // Skip global services, which would get a separate volume on each node.
-  const uses = Object.entries(model.services)
-    .filter(([, { deploy }]) => deploy?.mode?.startsWith('global') !== true)
-    .flatMap(([name, service]) =>
-      (service.volumes ?? []).flatMap((mount, at) =>
-        mount.relative === undefined ? [] : { name, service, mount, at, source: mount.source ?? '' },
-      ),
-    )
-  const written = uses.filter(use => isData(use, layout))
-  const outermost = written.filter(
-    use =>
-      use === written.find(({ source }) => source === use.source) &&
-      !written.some(({ source }) => source !== use.source && isWithin(source, use.source)),
-  )
+  const uses = relativeMountsOf(model)
+  const outermost = outermostData(uses, layout)
   const folders = outermost.map(use => {
     const folder = dataFolderOf(use, uses, layout)
     if (folder.content !== 'none' && !isWithin(layout.root, realpathSync.native(use.source)))
@@ -87,6 +126,27 @@ export function withDataVolumes(
       : { ...service, volumes: service.volumes.map(mount => asVolume(mount, folders)) },
   )
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
+}
+
+/** Skips global services, which would get a separate volume on each node. */
+function relativeMountsOf({ services }: StackModel): readonly RelativeMount[] {
+  return Object.entries(services)
+    .filter(([, { deploy }]) => deploy?.mode?.startsWith('global') !== true)
+    .flatMap(([name, service]) =>
+      (service.volumes ?? []).flatMap((mount, at) =>
+        mount.relative === undefined ? [] : { name, service, mount, at, source: mount.source ?? '' },
+      ),
+    )
+}
+
+/** The first mount of each data folder that lies in no other. */
+function outermostData(uses: readonly RelativeMount[], layout: ProjectLayout): readonly RelativeMount[] {
+  const written = uses.filter(use => isData(use, layout))
+  return written.filter(
+    use =>
+      use === written.find(({ source }) => source === use.source) &&
+      !written.some(({ source }) => source !== use.source && isWithin(source, use.source)),
+  )
 }
 
 function isData({ mount, service, source }: RelativeMount, { folder, deployedVolumes }: ProjectLayout): boolean {
