@@ -40,13 +40,13 @@ export function findSource(
     readonly files: readonly string[]
     readonly envFiles: readonly string[]
     readonly sops?: SopsFiles
-    readonly folder?: string | undefined
+    readonly projectDirectory?: string | undefined
   },
 ): Source {
-  const here = resolve(workingFolder, given.folder ?? '')
+  const here = resolve(workingFolder, given.projectDirectory ?? '')
   if (given.files.length > 0) {
     const source = sourceOf(workingFolder, given.files)
-    if (given.folder === undefined || source.folder === here) return source
+    if (given.projectDirectory === undefined || source.folder === here) return source
     throw badUsage(
       '--project-directory must be the folder of the first file; to use another, pipe the file into "-f -" there',
     )

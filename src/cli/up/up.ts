@@ -182,7 +182,7 @@ export const UP = command({
       files,
       envFiles: flags['env-file'],
       sops: sopsFilesOf(baseContext),
-      folder: flags['project-directory'],
+      projectDirectory: flags['project-directory'],
     }
     const source = await named.sops.run(() => findSource(process.cwd(), baseContext.environment, named))
     using cluster = await openCluster(baseContext)

@@ -62,7 +62,7 @@ export async function loadFolder(
     files: flags.file,
     envFiles: flags['env-file'],
     sops: sopsFilesOf(context),
-    folder: flags['project-directory'],
+    projectDirectory: flags['project-directory'],
   }
   const source = await sourceOptions.sops.run(() => findSource(process.cwd(), context.environment, sourceOptions))
   const { settings, ...options } = await loadOptionsOf(context, source, {

@@ -86,7 +86,7 @@ export const DEPLOY_CHECKOUT = command({
 })
 
 /** The only environment variables that the Compose files can read. */
-function composeVariablesOf({ commit }: DeployRequest): Readonly<Record<string, string>> {
+function composeVariablesOf({ commit }: Pick<DeployRequest, 'commit'>): Readonly<Record<string, string>> {
   return { HOME: '/nonexistent', SHOAL_COMMIT: commit.id }
 }
 
@@ -152,7 +152,10 @@ function upOptionsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOp
  * Changes into the followed folder and finds its Compose files or Dockerfile. Parent folders are not searched, since
  * their files belong to other stacks.
  */
-function chdirAndFindComposeSource(deployment: DeployRequest, sops: SopsFiles): Source {
+export function chdirAndFindComposeSource(
+  deployment: Pick<DeployRequest, 'tree' | 'source' | 'commit' | 'files'>,
+  sops?: SopsFiles,
+): Source {
   const { tree, source } = deployment
   const folder = join(tree, source.folder)
   const nothing = (what: string): Error => new ShoalError('not-found', 'nothing-to-deploy', `the commit has ${what}`)
@@ -160,12 +163,14 @@ function chdirAndFindComposeSource(deployment: DeployRequest, sops: SopsFiles): 
   process.chdir(folder)
   const [here, variables] = [process.cwd(), composeVariablesOf(deployment)]
   const settings = composeVariables(here, variables, chooseEnvFiles(variables, source.envFiles), sops)
-  if (source.files.length > 0 || settings['COMPOSE_FILE']) return findSource(here, variables, { ...source, sops })
+  const find = (files: readonly string[]): Source =>
+    findSource(here, variables, { files, envFiles: source.envFiles, sops })
+  if (source.files.length > 0 || settings['COMPOSE_FILE']) return find(source.files)
   const hasCompose = findComposeFiles(here).files.some(file => dirname(file) === here)
   const dockerfile = findDockerfile(here)
   if (!hasCompose && dockerfile === undefined)
     throw nothing(`no compose.yaml and no Dockerfile in ${relative(tree, here) || 'its top folder'}`)
-  const found = findSource(here, variables, { ...source, sops, files: hasCompose ? [] : [dockerfile ?? ''] })
+  const found = find(hasCompose ? [] : [dockerfile ?? ''])
   checkSameSourceFiles(deployment, relativePaths(found), found.isDockerfile)
   return found
 }
