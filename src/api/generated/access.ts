@@ -68,4 +68,6 @@ export interface ChangeAccessRequest {
   readonly removedIds: readonly string[]
   /** what was created with the removed tokens stays */
   readonly keepsCreated?: boolean
+  /** the token or invitation that asks for the removal */
+  readonly callerId?: string
 }

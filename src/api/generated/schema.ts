@@ -156,6 +156,11 @@ export const SCHEMA = {
          "oneof": [
           "keepsCreated"
          ]
+        },
+        "_callerId": {
+         "oneof": [
+          "callerId"
+         ]
         }
        },
        "fields": {
@@ -179,6 +184,13 @@ export const SCHEMA = {
         "keepsCreated": {
          "type": "bool",
          "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "callerId": {
+         "type": "string",
+         "id": 6,
          "options": {
           "proto3_optional": true
          }

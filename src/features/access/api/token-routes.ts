@@ -51,14 +51,15 @@ export function tokenRoutes(
       'DELETE',
       '/shoal/tokens/{name}',
       { ...admin('token remove'), isName: isLoggableName },
-      async ({ params, query, signal }) => {
+      async ({ params, query, caller, signal }) => {
         const { name: given = '' } = params
         const before = await store.get(signal)
         const removedIds = before.tokens
           .filter(({ id, name, digest }) => given === id || given === name || sha256(given).equals(digest))
           .map(({ id }) => id)
         if (removedIds.length === 0) throw notFound('token', isLoggableName(given) ? given : 'with this value')
-        const after = await store.change({ removedIds, keepsCreated: query.flag('keepCreated') }, signal)
+        const keepsCreated = query.flag('keepCreated')
+        const after = await store.change({ removedIds, keepsCreated, callerId: caller?.ids?.[0] }, signal)
         const known = new Set([...removedIds, ...[...after.tokens, ...after.trusts].map(({ id }) => id)])
         const created = [...before.tokens, ...before.trusts]
           .filter(({ id }) => !known.has(id))

@@ -35,10 +35,10 @@ export function readAccessState(view: StoreView): AccessState {
  */
 export function changeAccess(
   tx: StoreTx,
-  { token, trust, signOn, removedIds, keepsCreated }: ChangeAccessRequest,
+  { token, trust, signOn, removedIds, keepsCreated, callerId }: ChangeAccessRequest,
   nowMs: number,
 ): void {
-  if (keepsCreated !== true) removeCreatedWith(tx, removedIds)
+  if (keepsCreated !== true) removeCreatedWith(tx, removedIds, callerId)
   for (const kind of ACCESS_KINDS) for (const id of removedIds) if (kind.get(tx, id) !== undefined) kind.remove(tx, id)
   if (token !== undefined) {
     // A person may have several invitations.
@@ -70,11 +70,16 @@ function withAllCreators<T extends { readonly creatorIds: readonly string[] }>(v
   }
 }
 
-/** Whoever has stolen an admin's token could otherwise keep access through new credentials. */
-function removeCreatedWith(tx: StoreTx, ids: readonly string[]): void {
+/**
+ * Whoever has stolen an admin's token could otherwise keep access through new credentials. A caller that removes itself
+ * or its own creator is rotating a token, so the removal does not spread through the caller.
+ */
+function removeCreatedWith(tx: StoreTx, ids: readonly string[], callerId = ''): void {
   for (const kind of [TOKEN, TRUST])
-    for (const { name, value } of kind.list(tx))
-      if (value.creatorIds.some(id => ids.includes(id))) kind.remove(tx, name)
+    for (const { name, value } of kind.list(tx)) {
+      const chain = [...value.creatorIds, name]
+      if (chain.slice(chain.indexOf(callerId) + 1).some(id => ids.includes(id))) kind.remove(tx, name)
+    }
 }
 
 /** Deletes all invitation records. Called on key rotation, which invalidates their signed links. */

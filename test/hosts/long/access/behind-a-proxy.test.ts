@@ -173,6 +173,10 @@ test('sign-on, and the command line with tokens that are revoked with their crea
   const run = (...words: readonly string[]): Promise<string> =>
     job.run(0, [SHOAL, ...words], { SHOAL_TOKEN, HTTPS_PROXY: PROXY })
   assert.match(await run('service', 'ls'), / web /)
-  await run('token', 'create', '--role', 'admin', 'second')
-  assert.match(await app.run('token rm first'), /also revoked .*second/)
+  const [second = ''] = /^\w{60,}$/m.exec(await run('token', 'create', '--role', 'admin', 'second')) ?? []
+  const asSecond = (...words: readonly string[]): Promise<string> =>
+    job.run(0, [SHOAL, ...words], { SHOAL_TOKEN: second, HTTPS_PROXY: PROXY })
+  await asSecond('token', 'rm', 'first')
+  await asSecond('token', 'create', '--role', 'admin', 'third')
+  assert.match(await app.run('token rm second'), /also revoked .*third/)
 })
