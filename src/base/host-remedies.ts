@@ -23,6 +23,9 @@ const REMEDIES: Readonly<Record<System, Partial<Record<ProgramName, string>>>> =
   },
 }
 
+/** These contain public addresses, which redaction must keep. */
+export const SYSTEM_REMEDIES: readonly string[] = Object.values(REMEDIES).flatMap(each => Object.values(each))
+
 /** @param osRelease the text of /etc/os-release */
 export function systemOf(osRelease: string): System | undefined {
   const words = (key: string): readonly string[] =>

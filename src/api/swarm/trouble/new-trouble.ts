@@ -1,3 +1,4 @@
+import { SYSTEM_REMEDIES } from '../../../base/host-remedies.ts'
 import { plainOutput } from '../../../base/text/printable.ts'
 import type { Trouble, TroubleKind, TroubleSubject } from '../../generated/troubles.ts'
 
@@ -6,6 +7,8 @@ const FIGURE_MAX = 100
 const TEXT_MAX = 1_000
 const ERROR_MAX = 400
 const NAMES_SHOWN = 5
+/** A backup repository's location after the words of resticError(), in the forms that parseRepository() accepts. */
+const REPOSITORY = /\b(no )?repository (?:at )?(?:\/|local:|s3:|sftp:)\S*[^\s;,:)]/g
 
 /** The kinds that managers list, in the order of docs/reference/monitoring.md. */
 export const TROUBLE_KINDS: readonly TroubleKind[] = [
@@ -99,15 +102,19 @@ export function titleWithoutFigure({ title, figure }: Trouble): string {
 
 /**
  * Turns another component's error into a sentence that is safe to show to anyone: removes hook output, backup
- * repository locations, and the credentials and paths of URLs.
+ * repository locations, and the credentials and paths of URLs. Shoal's own installation advice stays whole.
  */
 export function safeError(error: string): string {
-  const safe = error
-    .slice(0, 4 * ERROR_MAX)
-    .replace(/(\bhook(?: \d+ of \d+)? ended with [^:]*):.*/s, '$1')
-    .replace(/\brepository (?:\/|[a-z\d]+:)\S*[^\s;,:)]/g, 'the repository')
+  const text = error.slice(0, 4 * ERROR_MAX).replace(/(\bhook(?: \d+ of \d+)? ended with [^:]*):.*/s, '$1')
+  return sentence(truncatedLine(withoutLocations(text), ERROR_MAX))
+}
+
+function withoutLocations(text: string): string {
+  const remedy = SYSTEM_REMEDIES.find(each => text.includes(each))
+  if (remedy !== undefined) return text.split(remedy).map(withoutLocations).join(remedy)
+  return text
+    .replace(REPOSITORY, (_, no: string | undefined) => `${no ?? 'the '}repository`)
     .replace(/(:\/\/)(?:\S*@)?([^\s/?#"']*)(?:[^\s"']*[^\s"';,:)])?/g, '$1$2')
-  return sentence(truncatedLine(safe, ERROR_MAX))
 }
 
 /** Capitalizes the text and ends it with a full stop. */
