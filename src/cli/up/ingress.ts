@@ -193,14 +193,14 @@ export function printAddresses(
   services: readonly Service[],
   ingress: IngressStatus,
   host: string,
-  closed: ReadonlyMap<string, ClosedPorts> = new Map(),
+  { closed, isServed }: { readonly closed: ReadonlyMap<string, ClosedPorts>; readonly isServed: boolean },
 ): void {
   const rows = services.flatMap(service => {
     const name = service.Spec?.Name ?? ''
     const routes = ingress.Routes.filter(({ Service }) => Service === name)
     const mark = (port = 0): string => (closed.get(name)?.ports.includes(port) ? ' (does not answer)' : '')
     const texts = [
-      ...routes.map(route => routeText(route) + mark(route.Port)),
+      ...routes.map(route => routeText(route, isServed) + mark(route.Port)),
       ...(service.Endpoint?.Ports ?? [])
         .filter(({ PublishedPort }) => PublishedPort)
         .map(port => portText(port, service, host) + ((port.Protocol ?? 'tcp') === 'tcp' ? mark(port.TargetPort) : '')),
@@ -211,7 +211,7 @@ export function printAddresses(
   for (const [name, text] of rows) print(context, `  ${name.padEnd(width)}  ${text}`)
   const own = ingress.Routes.filter(({ Service }) => services.some(({ Spec }) => Spec?.Name === Service))
   const waiting = own.find(({ State }) => State !== 'ready' && State !== 'maintenance')
-  if (waiting === undefined) return
+  if (waiting === undefined || !isServed) return
   if (!ingress.IsOn || (ingress.Authority === '' && waiting.TLS === 'auto'))
     return printError(
       context,
@@ -226,8 +226,9 @@ export function hostOf(endpoint: Endpoint, nodeAddress: string): string {
   return host.includes(':') ? `[${host}]` : host
 }
 
-function routeText({ Host, Path, TLS, State }: IngressRoute): string {
+function routeText({ Host, Path, TLS, State }: IngressRoute, isServed: boolean): string {
   const url = `${TLS === 'off' ? 'http' : 'https'}://${Host}${Path}`
+  if (!isServed) return `${url} (not served)`
   return State === 'ready' ? url : `${url} (${State === 'off' ? 'not served yet' : State})`
 }
 

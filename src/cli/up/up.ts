@@ -36,6 +36,7 @@ import { readProject, withImageNames } from '../stack/project.ts'
 import { requireStackApi, stackServices } from '../stack/stack-services.ts'
 import { authorityLabels, HTTP_FLAGS } from '../swarm/http-settings.ts'
 import { awaitAddresses } from './await-addresses.ts'
+import { awaitProxies, type ProxyFindings } from './await-proxies.ts'
 import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './check-plan.ts'
 import { COMPOSE_FLAGS, IGNORED_OUTPUT_FLAG, TIMEOUT_FLAG } from './compose-flags.ts'
 import { unsupportedWarnings } from './compose-settings.ts'
@@ -434,15 +435,9 @@ async function printOutcome(
   flags: UpFlags,
 ): Promise<void> {
   const { context, endpoint, implicitContext: unselected } = cluster
-  const [services, ingress] =
-    outcome.isIdle && flags['acme-directory'] === undefined && start.services.every(isSteady)
-      ? [start.services, start.ingress]
-      : await reconnecting(context, async () =>
-          Promise.all([
-            stackServices(context, stack),
-            flags.detach ? readIngress(context) : awaitCertificates(context, outcome.services),
-          ]),
-        )
+  const { services, ingress, proxies } = await reconnecting(context, async () =>
+    readResult(context, stack, outcome, start, flags),
+  )
   const isNewOrChanged = ({ ID, Version }: Service): boolean =>
     !start.services.some(old => old.ID === ID && old.Version?.Index === Version?.Index)
   if (!flags.detach)
@@ -453,14 +448,37 @@ async function printOutcome(
   ]
   const deployed = services.filter(({ Spec }) => !flags.detach && outcome.services.includes(Spec?.Name ?? ''))
   const closed = await reconnecting(context, async () => awaitAddresses(context, deployed, ingress))
-  const faults = [...closed.values()].flatMap(({ fault }) => fault ?? [])
+  const faults = [...closed.values(), proxies].flatMap(found => found?.fault ?? [])
   const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers, faults })
   print(context, `${stack} ${text} (revision ${outcome.revision})`)
   if (isDown && !flags.detach) context.setExitCode(1)
-  printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''), closed)
+  printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''), {
+    closed,
+    isServed: proxies?.fault === undefined,
+  })
+  for (const warning of proxies?.warnings ?? []) printError(context, warning)
   // `up` picked this Docker context without the user selecting it, so other commands would not use it.
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
+}
+
+/** The stack's services and the ingress after a deployment. Waits for the proxies and certificates of its host names. */
+async function readResult(
+  context: CliContext,
+  stack: string,
+  outcome: Outcome,
+  start: ClusterState,
+  flags: UpFlags,
+): Promise<Pick<ClusterState, 'services' | 'ingress'> & { readonly proxies?: ProxyFindings }> {
+  const isUnchanged = outcome.isIdle && flags['acme-directory'] === undefined && start.services.every(isSteady)
+  const [services, ingress] = isUnchanged
+    ? [start.services, start.ingress]
+    : await Promise.all([stackServices(context, stack), readIngress(context)])
+  const hasRoutes = ingress.IsOn && ingress.Routes.some(({ Service }) => outcome.services.includes(Service))
+  if (!hasRoutes || (flags.detach && !outcome.isIdle)) return { services, ingress }
+  const proxies = await awaitProxies(context)
+  if (isUnchanged || flags.detach || proxies.fault !== undefined) return { services, ingress, proxies }
+  return { services, ingress: await awaitCertificates(context, outcome.services), proxies }
 }
 
 /** Whether a service has all its tasks and no open update, so that its status need not be fetched again. */

@@ -11,6 +11,17 @@ export interface IngressStatus {
   readonly Certificates: readonly CertificateStatusJson[]
   readonly Nodes: readonly IngressNode[]
   readonly Problems: readonly IngressProblem[]
+  /** Only with `proxies=1`: one for each ingress node that is ready. */
+  readonly Proxies?: readonly ProxyReport[]
+}
+
+/** What a node says about its proxy. */
+export interface ProxyReport {
+  readonly Hostname: string
+  /** `unconfirmed`: the node has reported no failure, but has not loaded the routes, or does not answer. */
+  readonly State: 'serving' | 'failed' | 'unconfirmed'
+  /** Why it is not serving. */
+  readonly Problem: string
 }
 
 export interface IngressRoute {

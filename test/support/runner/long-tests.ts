@@ -79,7 +79,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `http-routes:65 http-visitors:180 differential-traefik:45 http-certificates:100 http-probes:10
       http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
-      http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150`,
+      http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150 old-haproxy:60`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
   }),
   row('long/layer-sharing', {

@@ -6,10 +6,11 @@ import { ADMIN, ruledRoute, scoped } from '../../../http/access/route-rules.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { json } from '../../../http/server/reply.ts'
-import type { IngressStatus } from '../model.ts'
+import type { IngressStatus, ProxyReport } from '../model.ts'
 import { createNodeIngressLookup } from '../node/node-ingress.ts'
 import type { CheckDeps } from './check-routes.ts'
 import { readListeners } from './listeners.ts'
+import { readProxies } from './proxies.ts'
 import { ingressToJson, type IngressObjects } from './status.ts'
 
 /**
@@ -37,7 +38,9 @@ export function ingressApi(deps: Pick<FeatureDeps, 'control' | 'clock' | 'taskAc
       ruledRoute('GET', '/shoal/ingress', scoped(ADMIN), async request => {
         const { query, signal } = request
         const objects = await readObjects(signal)
-        const ingress = ingressToJson(objects, clock.nowMs())
+        const status = ingressToJson(objects, clock.nowMs())
+        const asksNodes = status.IsOn && query.flag('proxies')
+        const ingress = asksNodes ? { ...status, Proxies: await readProxies(objects, checkDeps(), signal) } : status
         const scope = scopeOf(request)
         if (scope !== undefined) return json(visibleToDeployer(ingress, objects, scope))
         if (!query.flag('connect')) return json(ingress)
@@ -79,7 +82,13 @@ function visibleToDeployer(ingress: IngressStatus, { services }: IngressObjects,
     .map(each => each?.name)
   const Routes = ingress.Routes.filter(({ Service }) => names.includes(Service))
   const Certificates = ingress.Certificates.filter(({ Host }) => Routes.some(route => route.Host === Host))
-  return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [] }
+  const Proxies = ingress.Proxies?.map(withoutCause)
+  return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [], Proxies }
+}
+
+/** A proxy's error may quote the routes of other stacks. */
+function withoutCause(proxy: ProxyReport): ProxyReport {
+  return proxy.Problem === '' ? proxy : { ...proxy, Problem: 'an admin sees why with shoal ingress check' }
 }
 
 /** Limits a check to a deployer's own routes and their problems. Keeps the nodes' addresses, for the DNS check. */
