@@ -13,14 +13,17 @@ import type { Logger } from '../../../src/base/logger.ts'
 import { poll } from '../../../src/base/async/poll.ts'
 import type { Random } from '../../../src/base/random.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
+import { hostSubnets } from '../addresses/host-subnets.ts'
 import type { HostFirewall } from '../bridge/host-firewall.ts'
 import type { ContainerAttachments } from '../container-attachments.ts'
+import type { NetworkRegistry } from '../network-registry.ts'
 import { vxlanPortOf } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import type { Overlays } from '../overlay/overlays.ts'
 import { cachedLinks, type LinkReader } from './compare-links.ts'
 import { containerFaults, hostFaults, sandboxFaults } from './kernel-faults.ts'
 import { findDrops } from './find-drops.ts'
+import { hiddenRouteFaults } from './hidden-routes.ts'
 import { KernelRules } from './kernel-rules.ts'
 import { hostsUp, networkPaths } from './network-paths.ts'
 import { staleServices, tableFault } from './overlay-faults.ts'
@@ -39,6 +42,7 @@ type WithLock = <T>(work: () => Promise<T>) => Promise<T>
 
 export interface NetworkExaminerDeps {
   readonly kernel: NetworkKernel
+  readonly registry: NetworkRegistry
   readonly overlays: Overlays
   readonly attachments: ContainerAttachments
   readonly firewall: HostFirewall
@@ -85,8 +89,9 @@ export class NetworkExaminer {
       ),
       this.#unreachableManagers(Managers, signal),
     ])
+    const routeFaults = IsBrief ? [] : await withLock(async () => this.#hiddenRoutes(known.map(each => each.network)))
     return {
-      Faults: unique([...kernelFaults, ...dnsFaults.flat()]),
+      Faults: unique([...kernelFaults, ...routeFaults, ...dnsFaults.flat()]),
       Networks: paths.flat(),
       ClosedManagers: managers,
       Drops: IsBrief ? [] : await this.#findDrops(),
@@ -109,6 +114,17 @@ export class NetworkExaminer {
       if (await withLock(networkExists)) throw error
       return []
     }
+  }
+
+  #hiddenRoutes(overlays: readonly OverlayNetwork[]): readonly NetworkFault[] {
+    const { kernel, registry } = this.#deps
+    const bridges = new Set(registry.bridges().map(({ name }) => name))
+    const host = hostSubnets(kernel, { nameservers: [], isOurs: link => bridges.has(link) })
+    return hiddenRouteFaults(
+      host,
+      overlays.map(({ table }) => table),
+      registry.records(),
+    )
   }
 
   #containers({ id }: OverlayNetwork): readonly string[] {

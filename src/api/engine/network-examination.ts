@@ -93,6 +93,7 @@ export const FAULT_CODES = [
   'rules-differ',
   'entries-differ',
   'table-old',
+  'route-hidden',
   'task-cut-off',
   'container-rules',
   'names-wrong',
