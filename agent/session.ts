@@ -12,6 +12,7 @@ import { assignmentDigest, omittedOf, restoreOmitted } from '../src/api/calls/re
 import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'
 import type { NodeLoad } from '../src/api/generated/load.ts'
+import type { PortConflict, PortSurvey, TakenPort } from '../src/api/generated/ports.ts'
 import type { NodeReport } from '../src/api/generated/troubles.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, ShoalError } from '../src/base/errors.ts'
@@ -35,6 +36,8 @@ const BEAT_TIMEOUT_MS = 5_000
 /** Short, because other nodes wait up to five seconds for the confirmation. */
 const CONFIRM_TIMEOUT_MS = 2_000
 const CONFIRM_BACKOFF = { baseMs: 100, maxMs: 2_000 }
+/** The leader waits no longer for the answer to a port survey. */
+const SURVEY_TIMEOUT_MS = 3_000
 /** Heartbeat interval until the manager has sent its own. */
 const FIRST_PERIOD_MS = 1_000
 /** Interval for checking the node's description: tasks may be waiting for a new plugin. */
@@ -61,6 +64,8 @@ export interface NodeReporter {
   report(): NodeReport | undefined
   /** Takes the services whose responses the leader wants. */
   watch(services: readonly string[]): void
+  /** The programs of this host that these ports would hide. Absent or undefined: it cannot tell. */
+  portConflicts?(ports: readonly TakenPort[]): Promise<readonly PortConflict[] | undefined>
 }
 
 export interface SessionOptions extends SessionParts {
@@ -161,8 +166,10 @@ export class Session {
     // `life` already controls the stream, which was opened before the other parts started: when one of them ends, it
     // must end too.
     signal.addEventListener('abort', () => life.abort(signal.reason), { once: true })
-    for (let next = await messages.next(); next.done !== true; next = await messages.next())
+    for (let next = await messages.next(); next.done !== true; next = await messages.next()) {
       await this.#take(next.value)
+      if (next.value.portSurvey !== undefined) await this.#answerSurvey(next.value.portSurvey, life.signal)
+    }
   }
 
   async #take(message: SessionMessage): Promise<void> {
@@ -244,6 +251,16 @@ export class Session {
       stop()
     }
     await abortable(new Promise<never>(() => {}), signal)
+  }
+
+  /** A lost answer ends no session: the leader then lists this node as not checked. */
+  async #answerSurvey({ id, ports }: PortSurvey, signal: AbortSignal): Promise<void> {
+    const { client, nodeReporter, logger } = this.#options
+    const conflicts = await nodeReporter?.portConflicts?.(ports)
+    const answer = { sessionId: this.#sessionId, id, ...(conflicts && { found: { conflicts } }) }
+    await client
+      .unary(DISPATCHER_RPC.answerPortSurvey, answer, { timeoutMs: SURVEY_TIMEOUT_MS, signal })
+      .catch((err: unknown) => logger.debug('failed to answer a port survey', { err }))
   }
 
   async #untilBeat(periodMs: number, signal: AbortSignal): Promise<void> {

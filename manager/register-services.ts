@@ -8,6 +8,7 @@ import {
   LOAD_RPC,
   LOG_BROKER_RPC,
   MANAGER_ADMIN_RPC,
+  PORTS_RPC,
   RECOVERY_RPC,
   RELAY_NODE_RPC,
   RELAY_RPC,
@@ -37,6 +38,7 @@ import { saveState } from './save-state.ts'
 import { explainPlacement } from './scheduler/explain-placement.ts'
 import type { StackService } from './stack/stack-service.ts'
 import { staleMsOf } from './stale-answer.ts'
+import { checkPorts, listJoinPorts } from './port-check.ts'
 
 type Server = Pick<RpcServer, 'handle'>
 type Turn = ReturnType<typeof createTurnQueue>
@@ -72,6 +74,7 @@ export function registerServices(server: Server, services: ManagerServices): voi
   const turn = createTurnQueue(services.later ?? (work => work()))
   registerControl(server, services, turn)
   registerStacks(server, services, turn)
+  registerPorts(server, services)
   registerCa(server, services)
   registerDispatcher(server, services)
   registerLogsAndLoad(server, services)
@@ -143,7 +146,10 @@ function registerStacks(server: Server, services: ManagerServices, turn: Turn): 
     STACKS_RPC.plan,
     unaryHandler(async request => {
       await turn()
-      return services.stacks.plan(request, inventoriesOf(services.gate))
+      const plan = services.stacks.plan(request, inventoriesOf(services.gate))
+      const specs = plan.changes.flatMap(({ after }) => after?.service ?? [])
+      const { dispatcher } = workOf(services.gate)
+      return { ...plan, ports: await checkPorts(services.survey.view(), { services: specs, nodeId: '' }, dispatcher) }
     }),
   )
   server.handle(
@@ -157,6 +163,17 @@ function registerStacks(server: Server, services: ManagerServices, turn: Turn): 
   server.handle(
     STACKS_RPC.remove,
     unaryHandler((request, context) => services.stacks.remove(request, cancellationOf(context))),
+  )
+}
+
+function registerPorts(server: Server, { survey, gate }: ManagerServices): void {
+  server.handle(
+    PORTS_RPC.check,
+    unaryHandler(request => checkPorts(survey.view(), request, workOf(gate).dispatcher)),
+  )
+  server.handle(
+    PORTS_RPC.listForJoin,
+    unaryHandler(async ({ token }) => listJoinPorts(survey.view(), token)),
   )
 }
 
@@ -207,6 +224,10 @@ function registerDispatcher(server: Server, { gate, attacher }: ManagerServices)
   server.handle(
     DISPATCHER_RPC.networkConfirmations,
     repeatedHandler((request, context) => workOf(gate).dispatcher.confirmNetworks(request, context)),
+  )
+  server.handle(
+    DISPATCHER_RPC.answerPortSurvey,
+    unaryHandler((request, context) => workOf(gate).dispatcher.answerPortSurvey(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.awaitBalancers,

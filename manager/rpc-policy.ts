@@ -30,6 +30,8 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Control/*': { callers: 'manager', answeredBy: 'leader' },
   'Stacks/Plan': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'Stacks/*': { callers: 'manager', answeredBy: 'leader' },
+  'Ports/Check': { callers: 'manager', answeredBy: 'leader', isRead: true },
+  'Ports/ListForJoin': { callers: 'anyone', answeredBy: 'leader', isRead: true },
   'Raft/*': { callers: 'manager', answeredBy: 'here' },
   'RaftMembership/Members': { callers: 'manager', answeredBy: 'here' },
   'RaftMembership/*': { callers: 'manager', answeredBy: 'leader' },

@@ -3,6 +3,7 @@ import type { BoundSocket } from './dns-sockets.ts'
 import type { Echoes } from './icmp-echo.ts'
 import type { LegacyFilter } from './host-firewalls.ts'
 import type { LinkInfo, LinkOperation, NeighbourInfo, RouteInfo } from './links.ts'
+import type { Listeners } from './listeners.ts'
 import { FakeWireGuard } from './fake-wireguard.ts'
 import type { NetnsPath } from './netns.ts'
 import type { NetworkKernel } from './network-kernel.ts'
@@ -34,6 +35,8 @@ export class FakeNetworkKernel implements NetworkKernel {
   /** Kernel modules that are missing and cannot be loaded. */
   readonly missingModules = new Set<string>()
   readonly openSockets = new Map<number, string>()
+  /** Sockets of other programs on the host. */
+  readonly hostListeners: { protocol: 'tcp' | 'udp'; address: string; port: number; program: string }[] = []
   /** Routes of the host, in addition to those of its links' subnets. */
   readonly hostRoutes: RouteInfo[] = []
   /** Address -> size of the largest packet that it answers. */
@@ -164,6 +167,13 @@ export class FakeNetworkKernel implements NetworkKernel {
     close: (fd: number): void => {
       this.openSockets.delete(fd)
     },
+  }
+
+  readonly listeners: Listeners = {
+    list: protocol =>
+      this.hostListeners.flatMap((each, inode) => (each.protocol === protocol ? [{ ...each, inode }] : [])),
+    owners: async () =>
+      new Map(this.hostListeners.map(({ program }, inode) => [inode, { name: program, isSelf: false }])),
   }
 
   #in(netns: NetnsPath): Map<string, ModelLink> {

@@ -3,6 +3,7 @@ import type { NetnsSockets } from './dns-sockets.ts'
 import type { Firewalld, LegacyTables } from './host-firewalls.ts'
 import type { Echoes } from './icmp-echo.ts'
 import type { Links } from './links.ts'
+import type { Listeners } from './listeners.ts'
 import type { Modules } from './modules.ts'
 import type { Netns } from './netns.ts'
 import type { Nft } from './nft.ts'
@@ -17,6 +18,7 @@ export interface NetworkKernel {
   readonly firewalld: Firewalld
   readonly conntrack: Conntrack
   readonly sockets: NetnsSockets
+  readonly listeners: Listeners
   readonly echoes: Echoes
   readonly modules: Modules
   readonly wireguard: WireGuard

@@ -29,6 +29,7 @@ import { PortPublisher } from './bridge/port-publisher.ts'
 import { RecordFiles } from '../disk/record-files.ts'
 import { Sandboxes } from './sandboxes.ts'
 import { isSoundNetwork, isSoundSandbox } from './sound-records.ts'
+import { HostListeners } from './bridge/host-listeners.ts'
 
 export interface LocalNetworksOptions extends ResolverOverrides {
   readonly kernel: NetworkKernel
@@ -88,7 +89,8 @@ export async function createLocalNetworks(options: LocalNetworksOptions): Promis
     isClosing: options.closesForwarding !== false,
   })
   const firewall = new HostFirewall(kernel, { families, forwarding, clock, logger })
-  const publisher = new PortPublisher({ kernel, firewall, random, hasProxy: options.hasProxy !== false })
+  const listeners = new HostListeners(kernel)
+  const publisher = new PortPublisher({ kernel, firewall, listeners, random, hasProxy: options.hasProxy !== false })
   const registry = new NetworkRegistry({
     kernel,
     firewall,
@@ -191,6 +193,7 @@ export async function createLocalNetworks(options: LocalNetworksOptions): Promis
     attachments,
     ingress,
     firewall,
+    listeners,
     examiner: new NetworkExaminer({
       kernel,
       registry,

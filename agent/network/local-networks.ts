@@ -2,6 +2,7 @@ import type { EndpointSettings, Network, NetworkCreateRequest } from '../../src/
 import type { NetworkExamination, NetworkExaminationRequest } from '../../src/api/engine/network-examination.ts'
 import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.ts'
 import type { HostSubnets } from '../../src/base/address-pool.ts'
+import type { PortConflict, TakenPort } from '../../src/api/engine/port-check.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -18,6 +19,7 @@ import type {
 } from './container-networks.ts'
 import type { NetworkExaminer } from './doctor/network-examiner.ts'
 import type { HostFirewall } from './bridge/host-firewall.ts'
+import type { HostListeners } from './bridge/host-listeners.ts'
 import { refuseAddresses } from './endpoint-checks.ts'
 import type { ContainerAddresses } from './overlay/ended-tasks.ts'
 import type { IngressGateway } from './overlay/ingress-gateway.ts'
@@ -40,6 +42,7 @@ export interface LocalNetworksParts {
   readonly attachments: ContainerAttachments
   readonly ingress: IngressGateway
   readonly firewall: HostFirewall
+  readonly listeners: HostListeners
   readonly examiner: NetworkExaminer
   readonly clock: Clock
   readonly logger: Logger
@@ -223,6 +226,14 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
 
   warnings(): readonly string[] {
     return [...this.#parts.firewall.warnings(), ...this.#parts.firewall.notes(), ...this.#parts.ingress.warnings()]
+  }
+
+  async hiddenPrograms(): Promise<readonly PortConflict[]> {
+    return await this.#parts.listeners.conflicts(this.#parts.ingress.takenPorts())
+  }
+
+  async portConflicts(ports: readonly TakenPort[]): Promise<readonly PortConflict[]> {
+    return await this.#parts.listeners.conflicts(ports.filter(port => this.#parts.ingress.wouldTake(port)))
   }
 
   async examine(request: NetworkExaminationRequest, signal: AbortSignal): Promise<NetworkExamination> {

@@ -3,6 +3,7 @@ import type { Filters } from '../../src/api/engine/filters.ts'
 import type { NetworkExamination, NetworkExaminationRequest } from '../../src/api/engine/network-examination.ts'
 import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.ts'
 import type { HostSubnets } from '../../src/base/address-pool.ts'
+import type { PortConflict, TakenPort } from '../../src/api/engine/port-check.ts'
 
 /** Networks of this host with the Engine API's types: local ones and those of the cluster. */
 export interface Networks {
@@ -39,6 +40,10 @@ export interface Networks {
   repairHost?(): Promise<void>
   /** Why this host cannot forward external clients to containers; undefined if it can. */
   hostProblem?(): string | undefined
+  /** The programs of this host that published ports hide now. */
+  hiddenPrograms?(): Promise<readonly PortConflict[]>
+  /** The programs of this host that the routing mesh would hide if it had these ports. */
+  portConflicts?(ports: readonly TakenPort[]): Promise<readonly PortConflict[]>
   /** Diagnoses connections between containers of this host and others. */
   examine?(request: NetworkExaminationRequest, signal: AbortSignal): Promise<NetworkExamination>
 }

@@ -46,10 +46,12 @@ import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-reg
 import { NodeSession, RESTART_GRACE_MS } from './node-session.ts'
 import { Overload } from './overload.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
+import { PortSurveys, type SurveyAnswers } from './port-surveys.ts'
 import { RegistrationPacer } from './registration-pacer.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
 import { StoreRounds } from './store-rounds.ts'
 import { UnknownNodes } from './unknown-nodes.ts'
+import type { AnswerPortSurveyRequest, AnswerPortSurveyResponse, TakenPort } from '../../src/api/generated/ports.ts'
 
 /** A node is down after this many heartbeat periods without a heartbeat. */
 const GRACE_PERIODS = 3
@@ -117,6 +119,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #registrations: RegistrationPacer
   readonly #messageRounds: StoreRounds
   readonly #completeRounds: StoreRounds
+  readonly #portSurveys: PortSurveys
   #isStopping = false
 
   constructor(components: DispatcherComponents) {
@@ -143,6 +146,7 @@ export class Dispatcher implements AsyncDisposable {
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
     this.#overload = new Overload(clock, () => this.#sessions.size)
+    this.#portSurveys = new PortSurveys(clock)
     this.#clones = new CloneGuard(components)
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
@@ -190,6 +194,10 @@ export class Dispatcher implements AsyncDisposable {
       const message = sessionMessage(this.#deps, this.#deps.store.view(), session)
       if (sent === undefined || isSessionChanged(sent, message)) yield (sent = message)
       if (message.disconnect) return
+      for (const [id, portSurvey] of session.portSurveys) {
+        session.portSurveys.delete(id)
+        yield { ...message, portSurvey }
+      }
       await changed.ready(signal)
       changed.take()
     }
@@ -243,6 +251,21 @@ export class Dispatcher implements AsyncDisposable {
     const { nodeId } = this.#sessionOf(request.sessionId, context)
     this.#balancers.confirm(nodeId, request.appliedNetworks, true)
     this.#tablePacer.confirmed(nodeId)
+    return {}
+  }
+
+  /** Asks those of the nodes that are connected which programs listen on these ports. */
+  async surveyPorts(portsByNode: ReadonlyMap<string, readonly TakenPort[]>): Promise<SurveyAnswers> {
+    const questions = new Map<NodeSession, readonly TakenPort[]>()
+    for (const [nodeId, ports] of portsByNode) {
+      const session = this.#sessions.get(nodeId)
+      if (session?.isConnected === true) questions.set(session, ports)
+    }
+    return this.#portSurveys.ask(questions)
+  }
+
+  async answerPortSurvey(request: AnswerPortSurveyRequest, context: RpcContext): Promise<AnswerPortSurveyResponse> {
+    this.#portSurveys.answer(this.#sessionOf(request.sessionId, context).nodeId, request)
     return {}
   }
 

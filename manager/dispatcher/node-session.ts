@@ -1,4 +1,5 @@
 import type { Assignment } from '../../src/api/generated/dispatcher.ts'
+import type { PortSurvey } from '../../src/api/generated/ports.ts'
 import type { Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { WorkQueue } from '../../src/base/async/work-queue.ts'
@@ -42,6 +43,8 @@ export class NodeSession {
   heardAtMs = 0
   /** The leadership has ended: the session stream sends `disconnect` and closes. */
   isDisconnecting = false
+  /** The surveys that the session stream has yet to send, by id. */
+  readonly portSurveys = new Map<number, PortSurvey>()
   readonly #streams = new Map<SessionStream, OpenStream>()
   readonly #end = new AbortController()
   #expiry: Timer | undefined

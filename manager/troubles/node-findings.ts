@@ -6,7 +6,7 @@ import { PATCH_TIMEOUT_MS, readPatchMark } from '../../src/api/swarm/labels/node
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { isGoingDown, RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
+import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import {
@@ -47,8 +47,21 @@ export function nodeFindings(
     ...singleManagerFindings(context, managers),
     ...up.flatMap(node => diskFindings(node, reports.get(node.id)?.disk)),
     ...ingressFindings(context, up),
+    ...hiddenProgramFindings(up, reports),
     ...up.flatMap(node => clusterBackupFindings(node, reports.get(node.id)?.backupFailure || undefined)),
   ]
+}
+
+/** One finding for each port and program, which may be the same on every node. */
+function hiddenProgramFindings(nodes: readonly Node[], reports: ReadonlyMap<string, NodeReport>): readonly Finding[] {
+  const groups = new Map<string, Parameters<typeof hiddenProgramTrouble>>()
+  for (const node of nodes)
+    for (const conflict of reports.get(node.id)?.hidden?.conflicts ?? []) {
+      const key = `${conflict.port} ${conflict.protocol} ${conflict.program}`
+      const [others] = groups.get(key) ?? []
+      groups.set(key, [others === undefined ? [nodeSubject(node)] : [...others, nodeSubject(node)], conflict])
+    }
+  return [...groups.values()].map(([subjects, conflict]) => hiddenProgramTrouble(subjects, conflict))
 }
 
 /** A restart is no trouble, but its node still counts as ready, although it follows no change meanwhile. */

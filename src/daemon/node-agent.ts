@@ -57,6 +57,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const nodeReporter = startNodeReporter({
     ...parts,
     processes: parts.kernel.processes,
+    networks: parts.engine.networks,
     execRoot: parts.config().execRoot,
     hasIngress: () => ingress.isLoaded(),
     siteReport: () => ingress.siteReport(),

@@ -10,6 +10,7 @@ import { keptLogsApi } from './kept-logs/api/feature.ts'
 import { oneOffTasksApi } from './one-off-tasks/api.ts'
 import { portForwardApi } from './port-forward/api.ts'
 import { pushedImagesApi } from './pushed-images/api/feature.ts'
+import { portChecks } from '../daemon/troubles/port-check.ts'
 import { troubles } from '../daemon/troubles/feature.ts'
 import { removedServicesApi } from './removed-services/api.ts'
 import { volumesApi } from './volumes/api/feature.ts'
@@ -29,6 +30,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   portForwardApi,
   removedServicesApi,
   pushedImagesApi,
+  portChecks,
   troubles,
   volumesApi,
 ]

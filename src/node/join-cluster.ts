@@ -11,9 +11,13 @@ import { hostOf, portOf } from './address-parts.ts'
 import { listenFor, localAddressTowards, resolveAddress, resolveRemote } from './host-address.ts'
 import type { NodeCredentials } from './node-certificates.ts'
 import type { SwarmState } from './swarm-state.ts'
+import { PORTS_RPC } from '../api/generated/methods.ts'
+import type { TakenPort } from '../api/generated/ports.ts'
 
 /** Less than the clients' timeout for a join. */
 const ROOT_TIMEOUT_MS = 20_000
+/** Short, because the join that follows waits for a manager again. */
+const PORTS_TIMEOUT_MS = 5_000
 
 /** This host's addresses in the cluster, and the manager to join through. */
 export interface JoinPlace {
@@ -110,6 +114,21 @@ export async function joinCluster(
     unlockKey,
     through,
   }
+}
+
+/** The ports that this host would take as a node of the cluster. The token goes only to a verified manager. */
+export async function readJoinPorts(
+  remote: string,
+  token: string,
+  clock: Clock,
+  outer: AbortSignal,
+): Promise<readonly TakenPort[]> {
+  parseJoinToken(token)
+  const address = await resolveRemote(remote)
+  const signal = AbortSignal.any([outer, AbortSignal.timeout(PORTS_TIMEOUT_MS)])
+  const rootCertsPem = await fetchRoot(address, token, clock, signal)
+  await using client = new GrpcDialer({ credentials: fixedCredentials({ rootCertsPem }) }).dial(address)
+  return (await client.unary(PORTS_RPC.listForJoin, { token }, { signal })).ports
 }
 
 /**

@@ -129,7 +129,7 @@ export const DAEMON_CONTRACT: readonly RegExp[] = [
   // Core code that one feature builds on: pushed-images, cluster-backups and disk-cleanup, in this order.
   /^(api\/build-backend|recovery\/backup-stream|disk-watch)\.ts$/,
   // Core code that the list in api.ts names.
-  /^(troubles\/feature|warn-of-downgrade)\.ts$/,
+  /^(troubles\/(feature|port-check)|warn-of-downgrade)\.ts$/,
 ]
 /** Folders that hold implementations of the outside world. Only these callers may name them. */
 export const IMPLEMENTATIONS: readonly (readonly [folder: string, callers: readonly string[]])[] = [

@@ -34,6 +34,7 @@ export class CrashMachine {
     const real = createLinuxNetworkKernel().sockets
     this.network = {
       legacyTables,
+      listeners: this.fakeNetwork.listeners,
       firewalld: this.fakeNetwork.firewalld,
       conntrack,
       modules,

@@ -6,6 +6,7 @@ import { LinuxFirewalld } from './linux-firewalld.ts'
 import { LinuxEchoes } from './linux-icmp-echo.ts'
 import { LinuxLegacyTables } from './linux-legacy-tables.ts'
 import { LinuxLinks } from './linux-links.ts'
+import { LinuxListeners } from './linux-listeners.ts'
 import { LinuxModules } from './linux-modules.ts'
 import { LinuxNetns } from './linux-netns.ts'
 import { LinuxNetnsSockets } from './linux-netns-sockets.ts'
@@ -30,6 +31,7 @@ export function createLinuxNetworkKernel(): NetworkKernel {
     firewalld: new LinuxFirewalld(),
     conntrack: new LinuxConntrack(libc),
     sockets: new LinuxNetnsSockets(libc),
+    listeners: new LinuxListeners(libc),
     echoes: new LinuxEchoes(libc),
     modules: new LinuxModules(),
     wireguard: new LinuxWireGuard(libc, links),

@@ -1,6 +1,7 @@
 import { familyOf } from '../../../src/base/ip-address.ts'
 import { accessRules } from './access-rules.ts'
 import type { BridgeSettings, PublishedPort } from '../network-records.ts'
+import { INGRESS_OWNER, type TakenPort } from '../../../src/api/engine/port-check.ts'
 
 /** nftables tables in the host's namespace, one for each family. Other firewalls' tables are not part of them. */
 export const HOST_TABLE = 'ip shoal'
@@ -281,6 +282,31 @@ function ingressElement(
   const key = `${isAnyIp(hostIp) ? '' : `${hostIp} . `}${protocol} . ${port}`
   const value = verb === 'add' ? ` : ${address} . ${port}` : ''
   return `${verb} element ${tableOf(family)} ${isAnyIp(hostIp) ? 'ingress' : 'ingress_on'} { ${key}${value} }\n`
+}
+
+/**
+ * The ports of the host that these rules translate.
+ * @param ownerOf names the service that has a port of the routing mesh
+ */
+export function takenPorts(
+  { ports, ingress }: HostRules,
+  families: readonly Family[],
+  ownerOf: (port: IngressPort) => string,
+): readonly TakenPort[] {
+  const taken = (port: Omit<TakenPort, 'address'>, hostIp: string, target: string): readonly TakenPort[] => {
+    const family = familyOf(target)
+    const address = hostIp || (family === 4 ? '0.0.0.0' : '::')
+    return families.includes(family) && familyOf(address) === family ? [{ ...port, address }] : []
+  }
+  return [
+    ...ports.flatMap(({ protocol, hostPort: port, hostIp, containerIp }) =>
+      hostIp === '' ? [] : taken({ protocol, port, owner: 'a container' }, hostIp, containerIp),
+    ),
+    ...ingress.flatMap(each => {
+      const owner = each.isProxy === true ? INGRESS_OWNER : ownerOf(each)
+      return taken({ protocol: each.protocol, port: each.port, owner }, each.hostIp, each.address)
+    }),
+  ]
 }
 
 function isAnyIp(hostIp: string): boolean {

@@ -23,8 +23,11 @@ import {
   type HostRules,
   type IngressPort,
   type LinkedPort,
+  takenPorts,
 } from './firewall-rules.ts'
 import { explainRefusal } from './nft-needs.ts'
+import type { TakenPort } from '../../../src/api/engine/port-check.ts'
+import { familyOf } from '../../../src/base/ip-address.ts'
 
 /** Other firewalls change their rules in several transactions: wait for the last. */
 const SETTLE_MS = 100
@@ -97,6 +100,15 @@ export class HostFirewall implements Disposable {
 
   get mayForwardIpv6(): boolean {
     return this.#forwarding.isAllowed && this.#families.includes(6)
+  }
+
+  /** Whether the daemon writes rules for the family of this address. */
+  manages(ip: string): boolean {
+    return this.#families.includes(familyOf(ip))
+  }
+
+  takenPorts(ownerOf: (port: IngressPort) => string): readonly TakenPort[] {
+    return takenPorts(this.#rules.all(), this.#families, ownerOf)
   }
 
   /** Why the host passes no outside client on to containers; undefined if nothing is known. */

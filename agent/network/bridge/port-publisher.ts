@@ -5,6 +5,7 @@ import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { NetworkedContainer } from '../container-networks.ts'
 import type { HostFirewall } from './host-firewall.ts'
+import type { HostListeners } from './host-listeners.ts'
 import type { PortProtocol, PublishedPort } from '../network-records.ts'
 
 /** Range of automatically chosen host ports: the kernel's ephemeral range. */
@@ -50,6 +51,7 @@ const ANY6 = '::'
 export class PortPublisher {
   readonly #kernel: NetworkKernel
   readonly #firewall: HostFirewall
+  readonly #listeners: HostListeners
   readonly #random: Random
   readonly #hasProxy: boolean
   /** Descriptor of the socket; undefined for protocols that the kernel has no sockets for. */
@@ -58,11 +60,13 @@ export class PortPublisher {
   constructor(options: {
     readonly kernel: NetworkKernel
     readonly firewall: HostFirewall
+    readonly listeners: HostListeners
     readonly random: Random
     readonly hasProxy: boolean
   }) {
     this.#kernel = options.kernel
     this.#firewall = options.firewall
+    this.#listeners = options.listeners
     this.#random = options.random
     this.#hasProxy = options.hasProxy
   }
@@ -73,16 +77,29 @@ export class PortPublisher {
    */
   async publish(container: NetworkedContainer, target: PublishTarget): Promise<readonly PublishedPort[]> {
     const ports: PublishedPort[] = []
+    const wantedPorts = this.#wantedPorts(container, target)
     try {
-      for (const wanted of this.#wantedPorts(container, target))
+      for (const wanted of wantedPorts)
         ports.push(...this.#takeOne(wanted, `${container.name} (${target.endpointId})`, target.earlier ?? []))
       const restricted = ports.map(port => withSources(port, container))
       await this.#firewall.changePorts({ add: restricted, remove: [] })
       return restricted
     } catch (error) {
       for (const port of ports) this.release(port.protocol, port.hostIp, port.hostPort)
-      throw error
+      throw hasCode(error, 'port-in-use') ? await this.#withPrograms(error, wantedPorts) : error
     }
+  }
+
+  /** Adds to Docker's message which programs have the ports. */
+  async #withPrograms(error: unknown, wanted: readonly WantedPort[]): Promise<unknown> {
+    const ports = wanted.flatMap(({ protocol, last: port, binds }) =>
+      binds.flatMap(({ hostIp }) => (hostIp === '' ? [] : [{ protocol, port, address: hostIp, owner: '' }])),
+    )
+    const users = (await this.#listeners.conflicts(ports).catch(() => []))
+      .filter(({ program }) => program !== '')
+      .map(({ program, port, protocol }) => `${program} listens on ${port}/${protocol}`)
+    if (users.length === 0) return error
+    return new ShoalError('internal', 'port-in-use', `${messageOf(error)} (${users.join(', ')})`, { cause: error })
   }
 
   async unpublish(ports: readonly PublishedPort[]): Promise<void> {

@@ -15,6 +15,7 @@ import { subnetOf } from './overlay-family.ts'
 import type { OverlayNetwork } from './overlay-network.ts'
 import { isBalanced, ownPorts, SANDBOX_GATEWAY } from './load-balancing-rules.ts'
 import type { PortPublisher } from '../bridge/port-publisher.ts'
+import { serviceOwner, type TakenPort } from '../../../src/api/engine/port-check.ts'
 
 const HOST_LINK = 'shvingress'
 const SSH_PORT = 22
@@ -62,6 +63,21 @@ export class IngressGateway {
   }
   ports(): readonly IngressPort[] {
     return this.#ports
+  }
+
+  /** The ports that the host's rules forward now: those of the routing mesh, and those of containers. */
+  takenPorts(): readonly TakenPort[] {
+    const names = new Map(
+      this.#network?.table.services.flatMap(({ name, ports }) =>
+        ports.filter(isBalanced).map(({ protocol, publishedPort }) => [`${protocol} ${publishedPort}`, name] as const),
+      ),
+    )
+    return this.#firewall.takenPorts(({ protocol, port }) => serviceOwner(names.get(`${protocol} ${port}`) ?? ''))
+  }
+
+  /** Whether the routing mesh would take this port even from a program of the host. */
+  wouldTake(port: TakenPort): boolean {
+    return !isSsh(port) && this.#firewall.manages(port.address)
   }
 
   /** Connects the sandbox to the host if necessary and publishes exactly the ports of its table. */
@@ -237,7 +253,7 @@ function meshPorts(
   )
 }
 
-function isSsh({ protocol, port }: IngressPort): boolean {
+function isSsh({ protocol, port }: Pick<TakenPort, 'protocol' | 'port'>): boolean {
   return protocol === 'tcp' && port === SSH_PORT
 }
 

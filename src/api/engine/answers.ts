@@ -8,6 +8,7 @@ import type { Plugin, PluginPrivilege } from './plugin-json.ts'
 import type * as stack from './stack-json.ts'
 import type * as swarm from './swarm-json.ts'
 import type { TroublesJson } from './trouble-json.ts'
+import type { PortCheckJson } from './port-check.ts'
 
 /**
  * The JSON answer of each route; `void` if it has no body. The compiler checks handlers and clients against this table.
@@ -18,6 +19,8 @@ export interface Answers {
   'GET /shoal/troubles': TroublesJson
   'GET /shoal/network/doctor': NetworkDiagnosis
   'GET /shoal/tasks/{id}/placement': TaskPlacement
+  'POST /shoal/ports/check': PortCheckJson
+  'POST /shoal/ports/check-host': PortCheckJson
   'POST /shoal/nodes/plan': NodesPlan
   'POST /shoal/nodes/{id}/availability': ActionAnswer
   'POST /shoal/services/{id}/scale': ActionAnswer

@@ -1,5 +1,6 @@
 /** Shoal extension: bodies of the routes under /shoal/stacks. */
 import type { NetworkCreateRequest, VolumeCreateOptions } from './engine-json.ts'
+import type { PortCheckJson } from './port-check.ts'
 import type { Config, ConfigSpec, RolloutOutcome, Secret, SecretSpec, ServiceSpec } from './swarm-json.ts'
 
 /**
@@ -133,6 +134,8 @@ export interface StackPlan {
   readonly Changes: readonly StackChange[]
   /** Absent if the leader is older than 0.3.0. */
   readonly NewVolumes?: readonly NewVolume[]
+  /** The programs from which it would take a port, which `Problems` names too. Absent if there is nothing to say. */
+  readonly Ports?: PortCheckJson
   /** A client is watching a rollout of this stack. */
   readonly Watched?: boolean
   /** Only from /file: warnings about Compose keys that have no effect, and about images without a digest. */

@@ -14,6 +14,7 @@ import type {
 import type { NodeLoad } from './load.ts'
 import type { NodeReport, WatchedServices } from './troubles.ts'
 import type { PortConfig } from './specs.ts'
+import type { PortSurvey } from './ports.ts'
 
 export interface SessionRequest {
   readonly description?: NodeDescription
@@ -35,6 +36,8 @@ export interface SessionMessage {
   readonly disconnect: boolean
   /** Key digest of the required issuer of the node's certificate, which the node renews if it differs. Empty: any. */
   readonly issuerKeyDigest: Uint8Array
+  /** sent once; the node calls AnswerPortSurvey */
+  readonly portSurvey?: PortSurvey
 }
 
 /** going_down: last heartbeat before the node's machine shuts down. The response ends the session. */

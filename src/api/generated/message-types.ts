@@ -472,6 +472,19 @@ import type {
 } from './objects.ts'
 import type { CreateOneOffRequest, OneOffRequest, OneOffResponse } from './one-offs.ts'
 import type {
+  AnswerPortSurveyRequest,
+  AnswerPortSurveyResponse,
+  CheckPortsRequest,
+  ListJoinPortsRequest,
+  NodePortConflict,
+  PortCheck,
+  PortConflict,
+  PortConflicts,
+  PortSurvey,
+  TakenPort,
+  TakenPorts,
+} from './ports.ts'
+import type {
   FindLeftoversRequest,
   FindLeftoversResponse,
   ListPreviewsRequest,
@@ -636,6 +649,8 @@ export interface MessageTypes {
   readonly AlertNews: AlertNews
   readonly AlertState: AlertState
   readonly Annotations: Annotations
+  readonly AnswerPortSurveyRequest: AnswerPortSurveyRequest
+  readonly AnswerPortSurveyResponse: AnswerPortSurveyResponse
   readonly AnswerSearchRequest: AnswerSearchRequest
   readonly AnswerSearchResponse: AnswerSearchResponse
   readonly AnswerTaken: AnswerTaken
@@ -718,6 +733,7 @@ export interface MessageTypes {
   readonly CheckAgentResponse: CheckAgentResponse
   readonly CheckPolicyRequest: CheckPolicyRequest
   readonly CheckPolicyResponse: CheckPolicyResponse
+  readonly CheckPortsRequest: CheckPortsRequest
   readonly ClaimBackupRequest: ClaimBackupRequest
   readonly ClaimBackupResponse: ClaimBackupResponse
   readonly ClientFile: ClientFile
@@ -900,6 +916,7 @@ export interface MessageTypes {
   readonly ListImageUpdatesResponse: ListImageUpdatesResponse
   readonly ListImagesRequest: ListImagesRequest
   readonly ListImagesResponse: ListImagesResponse
+  readonly ListJoinPortsRequest: ListJoinPortsRequest
   readonly ListObjectsRequest: ListObjectsRequest
   readonly ListObjectsResponse: ListObjectsResponse
   readonly ListPreviewsRequest: ListPreviewsRequest
@@ -965,6 +982,7 @@ export interface MessageTypes {
   readonly NodeLoad: NodeLoad
   readonly NodePlacement: NodePlacement
   readonly NodePluginInfo: NodePluginInfo
+  readonly NodePortConflict: NodePortConflict
   readonly NodeReport: NodeReport
   readonly NodeSpec: NodeSpec
   readonly NodeStatus: NodeStatus
@@ -989,8 +1007,12 @@ export interface MessageTypes {
   readonly PolicyReason: PolicyReason
   readonly PollAssignmentsRequest: PollAssignmentsRequest
   readonly PollAssignmentsResponse: PollAssignmentsResponse
+  readonly PortCheck: PortCheck
   readonly PortConfig: PortConfig
+  readonly PortConflict: PortConflict
+  readonly PortConflicts: PortConflicts
   readonly PortSources: PortSources
+  readonly PortSurvey: PortSurvey
   readonly Preview: Preview
   readonly PreviewStatus: PreviewStatus
   readonly Privileges: Privileges
@@ -1145,6 +1167,8 @@ export interface MessageTypes {
   readonly SyncOrder: SyncOrder
   readonly SyncResult: SyncResult
   readonly SyncRun: SyncRun
+  readonly TakenPort: TakenPort
+  readonly TakenPorts: TakenPorts
   readonly Task: Task
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad

@@ -19,6 +19,14 @@ import type {
   WatchVolumesResponse,
 } from './volumes.ts'
 import type {
+  AnswerPortSurveyRequest,
+  AnswerPortSurveyResponse,
+  CheckPortsRequest,
+  ListJoinPortsRequest,
+  PortCheck,
+  TakenPorts,
+} from './ports.ts'
+import type {
   AnswerSearchRequest,
   AnswerSearchResponse,
   BackupSearch,
@@ -617,6 +625,12 @@ export const DISPATCHER_RPC = {
     'AwaitBalancersRequest',
     'AwaitBalancersResponse',
   ),
+  answerPortSurvey: rpcMethod<AnswerPortSurveyRequest, AnswerPortSurveyResponse>(
+    'shoal.v1.Dispatcher/AnswerPortSurvey',
+    'unary',
+    'AnswerPortSurveyRequest',
+    'AnswerPortSurveyResponse',
+  ),
   heartbeats: rpcMethod<HeartbeatRequest, HeartbeatResponse>(
     'shoal.v1.Dispatcher/Heartbeats',
     'bidi',
@@ -822,6 +836,16 @@ export const ONE_OFFS_RPC = {
     'unary',
     'OneOffRequest',
     'OneOffResponse',
+  ),
+}
+
+export const PORTS_RPC = {
+  check: rpcMethod<CheckPortsRequest, PortCheck>('shoal.v1.Ports/Check', 'unary', 'CheckPortsRequest', 'PortCheck'),
+  listForJoin: rpcMethod<ListJoinPortsRequest, TakenPorts>(
+    'shoal.v1.Ports/ListForJoin',
+    'unary',
+    'ListJoinPortsRequest',
+    'TakenPorts',
   ),
 }
 

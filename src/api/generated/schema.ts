@@ -4785,6 +4785,10 @@ export const SCHEMA = {
         "issuerKeyDigest": {
          "type": "bytes",
          "id": 6
+        },
+        "portSurvey": {
+         "type": "PortSurvey",
+         "id": 7
         }
        }
       },
@@ -10316,6 +10320,151 @@ export const SCHEMA = {
         }
        }
       },
+      "TakenPort": {
+       "fields": {
+        "protocol": {
+         "type": "string",
+         "id": 1
+        },
+        "port": {
+         "type": "uint32",
+         "id": 2
+        },
+        "address": {
+         "type": "string",
+         "id": 3
+        },
+        "owner": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "TakenPorts": {
+       "fields": {
+        "ports": {
+         "rule": "repeated",
+         "type": "TakenPort",
+         "id": 1
+        }
+       }
+      },
+      "PortConflict": {
+       "fields": {
+        "protocol": {
+         "type": "string",
+         "id": 1
+        },
+        "port": {
+         "type": "uint32",
+         "id": 2
+        },
+        "owner": {
+         "type": "string",
+         "id": 3
+        },
+        "program": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "PortConflicts": {
+       "fields": {
+        "conflicts": {
+         "rule": "repeated",
+         "type": "PortConflict",
+         "id": 1
+        }
+       }
+      },
+      "PortSurvey": {
+       "fields": {
+        "id": {
+         "type": "uint64",
+         "id": 1
+        },
+        "ports": {
+         "rule": "repeated",
+         "type": "TakenPort",
+         "id": 2
+        }
+       }
+      },
+      "AnswerPortSurveyRequest": {
+       "fields": {
+        "sessionId": {
+         "type": "string",
+         "id": 1
+        },
+        "id": {
+         "type": "uint64",
+         "id": 2
+        },
+        "found": {
+         "type": "PortConflicts",
+         "id": 3
+        }
+       }
+      },
+      "AnswerPortSurveyResponse": {
+       "fields": {}
+      },
+      "CheckPortsRequest": {
+       "fields": {
+        "services": {
+         "rule": "repeated",
+         "type": "ServiceSpec",
+         "id": 1
+        },
+        "cluster": {
+         "type": "Annotations",
+         "id": 2
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 3
+        },
+        "node": {
+         "type": "Annotations",
+         "id": 4
+        }
+       }
+      },
+      "NodePortConflict": {
+       "fields": {
+        "hostname": {
+         "type": "string",
+         "id": 1
+        },
+        "conflict": {
+         "type": "PortConflict",
+         "id": 2
+        }
+       }
+      },
+      "PortCheck": {
+       "fields": {
+        "conflicts": {
+         "rule": "repeated",
+         "type": "NodePortConflict",
+         "id": 1
+        },
+        "unchecked": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "ListJoinPortsRequest": {
+       "fields": {
+        "token": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
       "Preview": {
        "fields": {
         "stack": {
@@ -12737,6 +12886,10 @@ export const SCHEMA = {
         "newVolumes": {
          "type": "NewVolumes",
          "id": 5
+        },
+        "ports": {
+         "type": "PortCheck",
+         "id": 6
         }
        }
       },
@@ -12836,7 +12989,8 @@ export const SCHEMA = {
         "backup-test-failed": 36,
         "ingress-unencrypted": 37,
         "credential-expiring": 38,
-        "run-stuck": 39
+        "run-stuck": 39,
+        "program-hidden": 40
        }
       },
       "TroubleSeverity": {
@@ -12973,6 +13127,10 @@ export const SCHEMA = {
         "sites": {
          "type": "SiteReport",
          "id": 5
+        },
+        "hidden": {
+         "type": "PortConflicts",
+         "id": 6
         }
        }
       },

@@ -3,6 +3,7 @@ import type { ClusterVolumeSpec } from './cluster-volumes.ts'
 import type { ConfigSpec, NetworkSpec, SecretSpec, ServiceSpec } from './specs.ts'
 import type { Deployer, ObjectKind, ObjectSpec } from './control.ts'
 import type { FailurePolicy, StackCommit, StackOrigin, SyncInputs } from './objects.ts'
+import type { PortCheck } from './ports.ts'
 
 /** The complete content of a stack. Services refer to networks, secrets and configs by name. */
 export interface StackContent {
@@ -94,6 +95,8 @@ export interface ChangeStackResponse {
   readonly changes: readonly StackChange[]
   readonly watched?: boolean
   readonly newVolumes?: NewVolumes
+  /** in a plan; absent: the leader is too old to say */
+  readonly ports?: PortCheck
 }
 
 export type RolloutState = 'watching' | 'succeeded' | 'left'

@@ -23,7 +23,7 @@ for (const [when, failures] of [
     const { routes } = troubles({
       swarm,
       agent: () => ({ state: { isConnected: true } }),
-      engine: { containers: { list: async () => [] } },
+      engine: { containers: { list: async () => [] }, networks: {} },
       diskState: () => undefined,
       clock: new FakeClock(),
     } as unknown as FeatureDeps)

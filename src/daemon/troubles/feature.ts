@@ -64,8 +64,9 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   const { swarm, engine, clock } = deps
   const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
   const ingressProblem = deps.agent()?.state.node?.description?.httpProblem
+  const hidden = await engine.networks.hiddenPrograms?.().catch(() => undefined)
   const found = [
-    ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, disconnection }, clock.nowMs()),
+    ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, hidden, disconnection }, clock.nowMs()),
     ...(await restartLoops(engine.containers, clock.nowMs())),
   ]
   const isManager = swarm.ownManager !== undefined || swarm.localState === 'locked'

@@ -1,7 +1,8 @@
 /** The troubles that a host knows without a manager. */
 import type { Engine } from '../../../agent/engine/engine.ts'
+import type { PortConflict } from '../../api/engine/port-check.ts'
 import type { DiskState } from '../../api/swarm/node-disk.ts'
-import { diskTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
+import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
 
@@ -15,16 +16,21 @@ export interface HostState {
   readonly node: TroubleSubject
   readonly disk: DiskState | undefined
   readonly ingressProblem: string | undefined
+  readonly hidden?: readonly PortConflict[] | undefined
   /** Why the host is disconnected from its cluster. Undefined if it is connected, or is not in a cluster. */
   readonly disconnection: { readonly reason: string; readonly isLocked: boolean } | undefined
 }
 
 /** This host's troubles. Their start time is not recorded anywhere, so they are dated `nowMs`. */
-export function ownTroubles({ node, disk, ingressProblem, disconnection }: HostState, nowMs: number): Trouble[] {
+export function ownTroubles(
+  { node, disk, ingressProblem, hidden = [], disconnection }: HostState,
+  nowMs: number,
+): Trouble[] {
   return [
     ...(disconnection === undefined ? [] : [disconnected(node, disconnection)]),
     ...(disk === undefined ? [] : [diskTrouble(node, disk)]),
     ...(ingressProblem === undefined ? [] : [ingressTrouble([node], ingressProblem)]),
+    ...hidden.map(conflict => hiddenProgramTrouble([node], conflict)),
   ].map(draft => newTrouble(draft, nowMs))
 }
 

@@ -26,11 +26,12 @@ const OF_VIEWERS = new RegExp(
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )
-const OF_OPERATORS = /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability)$/
+const OF_OPERATORS =
+  /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability|ports\/check)$/
 const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
-    'POST /shoal/ingress/check|GET /shoal/(ingress/listeners|removed-services)|' +
+    'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/listeners|removed-services)|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +

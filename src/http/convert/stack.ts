@@ -11,6 +11,9 @@ import type {
   StackPlan,
   StackRevision as StackRevisionJson,
 } from '../../api/engine/stack-json.ts'
+import { serviceOwner, type PortCheckJson } from '../../api/engine/port-check.ts'
+import { portCheckToJson } from '../../api/swarm/host/taken-ports.ts'
+import { conflictText, uncheckedTexts } from '../../api/swarm/trouble/port-texts.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { ObjectSpec } from '../../api/generated/control.ts'
 import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/labels/decrypted-label.ts'
@@ -97,6 +100,7 @@ function withAuth(spec: ServiceSpec, registryAuth: string): ServiceSpec {
 
 export function planToJson(name: string, plan: ChangeStackResponse): StackPlan {
   const { planId, revision, changes, watched, newVolumes } = plan
+  const ports = portCheckToJson(plan.ports ?? { conflicts: [], unchecked: [] })
   const volumes = newVolumes?.volumes.map(({ name: Name, nodeId, hostname, exists }) => ({
     Name,
     NodeID: nodeId,
@@ -107,10 +111,24 @@ export function planToJson(name: string, plan: ChangeStackResponse): StackPlan {
     ID: planId,
     Name: name,
     Revision: revision,
-    ...changesToJson(changes),
+    ...changesToJson(withPortProblems(changes, ports)),
+    ...(ports.Conflicts.length + ports.Unchecked.length > 0 && { Ports: ports }),
     ...(volumes !== undefined && { NewVolumes: volumes }),
     ...(watched === true && { Watched: true }),
   }
+}
+
+/** Lists conflicts as problems of their services, so that every client which shows a plan shows them. */
+function withPortProblems(changes: readonly StackChange[], ports: PortCheckJson): readonly StackChange[] {
+  const first = changes.find(({ action, after }) => action !== 'none' && after?.service?.endpoint?.ports.length)
+  return changes.map(change => {
+    if (change.kind !== 'service') return change
+    const conflicts = ports.Conflicts.filter(({ Owner }) => Owner === serviceOwner(change.name)).map(conflictText)
+    return {
+      ...change,
+      problems: [...change.problems, ...conflicts, ...(change === first ? uncheckedTexts(ports) : [])],
+    }
+  })
 }
 
 export function deployedToJson(name: string, { revision, changes }: ChangeStackResponse): StackDeployed {

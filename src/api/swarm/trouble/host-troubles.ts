@@ -1,14 +1,19 @@
 /** Rules for troubles that both the leader and the hosts evaluate. A host without a manager finds its own troubles. */
 import { binarySize } from '../../../base/human-size.ts'
+import { INGRESS_OWNER, type PortConflict } from '../../engine/port-check.ts'
 import type { ResponseCount, TroubleSubject } from '../../generated/troubles.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
 import { safeError, sentence, someNames, type TroubleDraft } from './new-trouble.ts'
+import { programName } from './port-texts.ts'
 
 const DISK_TEXTS: Readonly<Record<DiskLevel, readonly [state: string, effect: string]>> = {
   filling: ['filling up', 'Cleaning frees no more.'],
   'nearly-full': ['nearly full', 'The node gets no new tasks.'],
   full: ['full', 'No container can start there.'],
 }
+
+/** They hold the ports that Docker publishes, whose traffic its own rules forward. */
+const DOCKER_PROGRAMS = ['docker-proxy', 'dockerd']
 
 /** Maximum number of services whose HTTP response counts one node reports, and that the leader watches. */
 export const RESPONSE_COUNTS_MAX = 50
@@ -42,6 +47,35 @@ export function ingressTrouble(nodes: readonly [TroubleSubject, ...TroubleSubjec
     title: `The HTTP ingress does not run on ${someNames(nodes.map(({ name }) => name))}`,
     cause: safeError(problem),
     remedy: 'Check HAProxy and "journalctl -u shoal" there. The node retries; until then, point no domain at it.',
+  }
+}
+
+export function hiddenProgramTrouble(
+  nodes: readonly [TroubleSubject, ...TroubleSubject[]],
+  { protocol, port, owner, program }: PortConflict,
+): TroubleDraft {
+  const name = programName(program)
+  const place = someNames(nodes.map(node => node.name))
+  const release =
+    owner === INGRESS_OWNER
+      ? 'keep the ingress off this node with "shoal swarm update --http-nodes LABEL" or "--http-ingress false"'
+      : `publish another port for ${owner}`
+  return {
+    kind: 'program-hidden',
+    key: `${port}/${protocol}/${name}`,
+    subject: nodes[0],
+    tellAfterMs: 60_000,
+    ...(DOCKER_PROGRAMS.includes(program)
+      ? {
+          title: `Both Docker and Shoal publish port ${port}/${protocol} on ${place}`,
+          cause: `${name} has this port, and so has ${owner}. The engine that wrote its rules last gets the traffic.`,
+          remedy: `Stop Docker's container or publish another port for it, or ${release}.`,
+        }
+      : {
+          title: `Port ${port}/${protocol} is taken from ${name} on ${place}`,
+          cause: `The program listens on this port, but Shoal forwards its traffic to ${owner}.`,
+          remedy: `Stop ${name} or move it to another port, or ${release}.`,
+        }),
   }
 }
 

@@ -36,6 +36,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'stack-drifted',
   'ingress-down',
   'ingress-unencrypted',
+  'program-hidden',
   'route-broken',
   'certificate',
   'http-errors',
