@@ -5,6 +5,10 @@ import type { CliContext } from './cli-context.ts'
 const LINE_CHARACTERS_MAX = 64 * 1024
 const [CTRL_C, CTRL_D, BACKSPACE, DELETE] = ['\u0003', '\u0004', '\b', '\u007f']
 
+export function isInteractive({ stdin, stdout }: CliContext): boolean {
+  return stdout.isTTY === true && stdin.isTTY === true
+}
+
 /** Asks for a `y`, from a terminal or a pipe. Any other answer, and the end of the input, mean no. */
 export async function confirm(context: CliContext, question: string): Promise<boolean> {
   const answer = await ask(context, `${question} [y/N] `)

@@ -1,4 +1,5 @@
 import { count, text, texts, toggle, type Flag, type Flags } from '../command/flag.ts'
+import { TAKE_PORTS_FLAG } from '../swarm/confirm-ports.ts'
 import { ENV_FLAG, LIST_FLAGS, type ListFlag } from './list-flags.ts'
 import { VALUE_FLAGS, words } from './value-flags.ts'
 
@@ -19,6 +20,7 @@ const COMMON_FLAGS = {
   replicas: count('Number of tasks'),
   'update-pause-after': count("Pause each update after this many new tasks, until 'service resume'; 0 for no pause"),
   'with-registry-auth': toggle('Send your registry credentials to the nodes that pull the image'),
+  ...TAKE_PORTS_FLAG,
 } satisfies Flags
 
 export const CREATE_FLAGS = {

@@ -9,6 +9,7 @@ import { announceBackup, backUpStack, withRestoreHint } from '../../features/clu
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { encodeCredentials } from '../registry/credential-store.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
+import { checkServicePorts, confirmPorts } from '../swarm/confirm-ports.ts'
 import { awaitDeployment, type AwaitOptions } from './await-deployment.ts'
 import { CLIENT_HEADERS } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
@@ -23,6 +24,8 @@ export interface DeployOptions {
   /** Roll back to the previous revision if a service fails to start. Implies waiting. */
   readonly rollbackOnFailure: boolean
   readonly skipsBackup?: boolean
+  /** Take ports from programs of the nodes without asking. */
+  readonly takesPorts?: boolean
   /** Refuse a deployment whose changes differ from this plan. */
   readonly planId?: string | undefined
 }
@@ -36,7 +39,7 @@ const VERBS: Readonly<Record<StackChange['Action'], string>> = {
 
 /**
  * Deploys a stack in a single transaction of the cluster.
- * @throws ShoalError `stack-failed` when a service fails to start
+ * @throws ShoalError `stack-failed` when a service fails to start, `not-confirmed`
  */
 export async function deployRequest(
   context: CliContext,
@@ -44,6 +47,7 @@ export async function deployRequest(
   request: StackRequest,
   options: DeployOptions,
 ): Promise<void> {
+  await confirmPorts(context, await checkServicePorts(context, request.Services ?? []), options.takesPorts === true)
   const backsUp =
     !options.skipsBackup &&
     (await announceBackup(context, name, request, () => planRequest(context, name, request, options)))

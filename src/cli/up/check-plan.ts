@@ -3,6 +3,7 @@ import { userInfo } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import type { StackChange, StackOrigin, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { conflictText } from '../../api/swarm/trouble/port-texts.ts'
 import { isNewerTag } from '../../api/swarm/labels/version-tags.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
@@ -14,7 +15,7 @@ import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
 import { isHostData } from '../../compose/project/host-data.ts'
 import { runProgram } from '../../system/run-program.ts'
-import { confirm } from '../ask.ts'
+import { confirm, isInteractive } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { hasImageDrifted, imageIn, parseImage } from '../stack/pin-request.ts'
 
@@ -26,7 +27,7 @@ type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['C
 
 /** A risky change, which the user must confirm before it is deployed. */
 export interface Risk {
-  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables' | 'unset' | 'interruption'
+  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables' | 'unset' | 'interruption' | 'port'
   readonly text: string
 }
 
@@ -60,6 +61,10 @@ export function foreignStackRisks(
   return [
     { kind: 'foreign', text: `the stack ${stack} has none of these services: it may be another project's (see -p)` },
   ]
+}
+
+export function portRisks({ Ports }: StackPlan): readonly Risk[] {
+  return (Ports?.Conflicts ?? []).map(conflict => ({ kind: 'port', text: conflictText(conflict) }))
 }
 
 /** The changes in a plan that need confirmation, mostly because a service would lose access to its data. */
@@ -159,10 +164,6 @@ export async function confirmRisks(
   for (const { text } of risks) printError(context, `Warning: ${text}`)
   if (skipsConfirmation || (isInteractive(context) && (await confirm(context, 'Deploy anyway?')))) return
   throw new UnconfirmedRisksError(risks)
-}
-
-export function isInteractive({ stdin, stdout }: CliContext): boolean {
-  return stdout.isTTY === true && stdin.isTTY === true
 }
 
 function detachedMountWarnings(

@@ -2,6 +2,7 @@
 import type { IngressStatus, IngressRoute } from '../../features/ingress/model.ts'
 import type { EndpointPortConfig, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
+import { HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Endpoint } from '../../client/endpoint.ts'
@@ -11,13 +12,13 @@ import type { StackModel } from '../../compose/model.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
 import { HOST_LABEL, type RemovedServicesJson } from '../../features/removed-services/model.ts'
-import { ask } from '../ask.ts'
+import { ask, isInteractive } from '../ask.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
+import { checkPorts, confirmPorts } from '../swarm/confirm-ports.ts'
 import { authorityLabels } from '../swarm/http-settings.ts'
 import { readSwarm, updateSwarm } from '../swarm/swarm-api.ts'
 import type { ClosedPorts } from './await-addresses.ts'
-import { isInteractive } from './check-plan.ts'
 
 const NO_HOST = 'none'
 const HOST_FLAG = /^(?:([^=]+)=)?(?:https?:\/\/)?([^=:/@\s]+)(?::(\d{1,5}))?\/?$/i
@@ -118,17 +119,28 @@ export async function readIngress(context: CliContext): Promise<IngressStatus> {
 /**
  * Enables the HTTP ingress, which host names need. Requires a flag or a confirmation, because the ingress binds ports
  * 80 and 443 on all nodes and the certificate authority has terms of service.
- * @throws ShoalError `ingress-off`
+ * @throws ShoalError `ingress-off`, `not-confirmed`
  */
 export async function prepareIngress(
   context: CliContext,
   model: StackModel,
   { IsOn: isIngressOn }: IngressStatus,
-  options: { readonly authority: string | undefined; readonly mayPromptUser: boolean; readonly isDryRun: boolean },
+  options: {
+    readonly authority: string | undefined
+    readonly mayPromptUser: boolean
+    readonly isDryRun: boolean
+    readonly isAgreed: boolean
+  },
 ): Promise<void> {
-  const { authority, mayPromptUser, isDryRun } = options
+  const { authority, mayPromptUser, isDryRun, isAgreed } = options
+  const needsIngress = Object.values(model.services).some(hasHostName)
+  if (!isIngressOn && (authority !== undefined || needsIngress)) {
+    // Without a way to turn the ingress on, the conflicts only explain what the remedy below would do.
+    const isOnlyShown = isDryRun || (authority === undefined && !(mayPromptUser && isInteractive(context)))
+    await confirmIngressPorts(context, isAgreed || isOnlyShown)
+  }
   if (authority !== undefined && !isDryRun) return useAuthority(context, authority, isIngressOn)
-  if (isIngressOn || !Object.values(model.services).some(hasHostName)) return
+  if (isIngressOn || !needsIngress) return
   if (isDryRun)
     return printError(context, 'The plan leaves out host names: the HTTP ingress is off, and a dry run leaves it off')
   if (mayPromptUser && (await confirmIngress(context))) return useAuthority(context, DEFAULT_AUTHORITY, isIngressOn)
@@ -144,6 +156,17 @@ export async function prepareIngress(
 export function withoutRoutes(spec: ServiceSpec): ServiceSpec {
   const labels = Object.entries(spec.Labels ?? {}).filter(([name]) => !/^shoal\.http(\.|$)/.test(name))
   return { ...spec, Labels: Object.fromEntries(labels) }
+}
+
+async function confirmIngressPorts(context: CliContext, isAgreed: boolean): Promise<void> {
+  // Only admins may read the swarm's labels, and only they can turn the ingress on.
+  const swarm = await readSwarm(context).catch((error: unknown) => {
+    if (error instanceof ShoalError && error.kind === 'permission-denied') return undefined
+    throw error
+  })
+  if (swarm === undefined) return
+  const SwarmLabels = { ...swarm.Spec?.Labels, [HTTP_INGRESS]: 'true' }
+  await confirmPorts(context, await checkPorts(context, { SwarmLabels }), isAgreed)
 }
 
 async function confirmIngress(context: CliContext): Promise<boolean> {

@@ -117,7 +117,9 @@ export const UP_FLAGS = {
   wait: toggle('Wait until the services run, even with --detach, as Compose does'),
   'wait-timeout': count('Stop waiting after this many seconds; the deployment goes on', { value: 'seconds' }),
   'with-registry-auth': toggle('Send your registry credentials to the nodes that pull the images'),
-  yes: toggle('Deploy without asking, even if a service would lose access to its data', { short: 'y' }),
+  yes: toggle('Deploy without asking, even if a service would lose access to its data, or a program its port', {
+    short: 'y',
+  }),
 }
 export type UpFlags = FlagValues<typeof UP_FLAGS>
 
@@ -213,7 +215,12 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const [project, origin] = await readProjectAndOrigin(deployment)
   const checkBuilt = await checkout?.check(project)
   const authority = flags['acme-directory']
-  await prepareIngress(context, model, ingress, { authority, mayPromptUser: !flags.yes && !isPreview, isDryRun })
+  await prepareIngress(context, model, ingress, {
+    authority,
+    mayPromptUser: !flags.yes && !isPreview,
+    isDryRun,
+    isAgreed: flags.yes,
+  })
 
   const pulled = deployment.isWorkingCopy ? new PulledServices(cluster) : undefined
   const built = await build(deployment, project, pulled)

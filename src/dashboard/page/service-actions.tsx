@@ -1,6 +1,9 @@
 import type { VNode } from 'preact'
 import type { ServiceRow } from '../../api/dashboard/live.ts'
+import type { PortCheckJson } from '../../api/engine/port-check.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
+import { conflictText, uncheckedTexts } from '../../api/swarm/trouble/port-texts.ts'
+import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
 import { isUpdating } from '../model/health.ts'
 import { size } from '../model/format.ts'
@@ -87,29 +90,39 @@ export function UpdateActions({ service }: ServiceProps): VNode | null {
   if (!useHasRole('operator')) return null
   const { name, update, rollback } = service
   const isPaused = update?.state.endsWith('paused') === true
-  const rollBack = rollback && (
-    <Dialog
-      title={`Roll back ${name}?`}
-      action="Roll back"
-      onSubmit={async () => act(dashboard, service, 'rollback', { To: rollback.to })}
-    >
-      <p>
-        It returns to {rollback.to === 'last-good' ? 'the last version that ran well' : 'its previous configuration'},
-        with the image <code>{rollback.image}</code>.{rollback.to === 'last-good' && ' The number of replicas stays.'}
-      </p>
-      {rollback.changes && (
-        <div>
-          <h3>What changes</h3>
-          <ul class="plain-list">
-            {rollback.changes.map(line => (
-              <li>{line}</li>
-            ))}
-          </ul>
-          {rollback.changes.length === 0 && <p class="dim">No image, variable, mount or limit differs.</p>}
-        </div>
-      )}
-    </Dialog>
-  )
+  const rollBack =
+    rollback &&
+    ((ports: PortCheckJson) => (
+      <Dialog
+        title={`Roll back ${name}?`}
+        action="Roll back"
+        onSubmit={async () => act(dashboard, service, 'rollback', { To: rollback.to })}
+      >
+        <p>
+          It returns to {rollback.to === 'last-good' ? 'the last version that ran well' : 'its previous configuration'},
+          with the image <code>{rollback.image}</code>.{rollback.to === 'last-good' && ' The number of replicas stays.'}
+        </p>
+        {rollback.changes && (
+          <div>
+            <h3>What changes</h3>
+            <ul class="plain-list">
+              {rollback.changes.map(line => (
+                <li>{line}</li>
+              ))}
+            </ul>
+            {rollback.changes.length === 0 && <p class="dim">No image, variable, mount or limit differs.</p>}
+          </div>
+        )}
+        {[...ports.Conflicts.map(conflictText), ...uncheckedTexts(ports)].map(text => (
+          <p class="warning">{sentence(text)}</p>
+        ))}
+      </Dialog>
+    ))
+  const review = async (): Promise<void> => {
+    const body = { Rollback: { Service: service.id, To: rollback?.to } }
+    const ports = await request(dashboard.session, 'POST', '/shoal/ports/check', body)
+    if (rollBack) dashboard.showDialog(rollBack(ports))
+  }
   return (
     <>
       {isUpdating(service) && (
@@ -121,7 +134,10 @@ export function UpdateActions({ service }: ServiceProps): VNode | null {
         </Button>
       )}
       {rollBack && (
-        <Button icon="undo" onClick={() => dashboard.showDialog(rollBack)}>
+        <Button
+          icon="undo"
+          onClick={() => void review().catch((error: Error) => dashboard.showNotice(error.message, true))}
+        >
           Roll back…
         </Button>
       )}

@@ -203,7 +203,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'agent/network agent/kernel manager/allocator manager/dispatcher src/daemon/doctor docs/guide/networks.md',
     tests: `hand-over:40 network-cycles:30 network-services:30 network-connections:40 network-doctor:95
       attachable:40 client-address:30 closed-ports:110 firewalld:60 host-firewall:35 host-network:40
-      ingress-changes:100 ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140 newer-nft:15 peer-names:90
+      host-programs:130 ingress-changes:100 ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140 newer-nft:15 peer-names:90
       reachability:150 who-reaches-whom:50 without-managers:60`,
     related: 'long/compatibility/differential-networks upgrade/networks machines/reachability',
   }),

@@ -4,13 +4,13 @@ import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { awaitVolumesDrained } from '../../../features/volumes/cli/await-moves.ts'
 import { planNodes } from '../../../machine/stranded-services.ts'
-import { confirm } from '../../ask.ts'
+import { confirm, isInteractive } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command, type Command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { badUsage, delegate } from '../../command/parse.ts'
-import { isInteractive } from '../../up/check-plan.ts'
+import { checkPorts, confirmPorts } from '../../swarm/confirm-ports.ts'
 import { reconnecting } from '../../up/connection.ts'
 import { readNode, updateNode } from './node-api.ts'
 
@@ -32,7 +32,7 @@ export const NODE_UPDATE = command({
     'label-add': texts('Add or update a node label: KEY=VALUE'),
     'label-rm': texts('Remove a node label by its key'),
     role: text('Role of the node: worker or manager'),
-    yes: toggle('Change the node even if that stops a service, because no other node can run it', { short: 'y' }),
+    yes: toggle('Change the node even if that stops a service, or takes a port from a program', { short: 'y' }),
   },
   run: async (context, { words: [ref = ''], flags }) => {
     const node = await readNode(context, ref)
@@ -51,6 +51,9 @@ export const NODE_UPDATE = command({
       Labels: Object.fromEntries(labels),
     }
     await confirmStops(context, { ID: node.ID, Spec: spec }, flags.yes)
+    // A label can make it a node of the HTTP ingress.
+    if (flags['label-add'].length > 0)
+      await confirmPorts(context, await checkPorts(context, { Node: { ID: node.ID, Labels: spec.Labels } }), flags.yes)
     await updateNode(context, node, spec)
     print(context, ref)
     if (flags.detach || spec.Availability !== 'drain') return

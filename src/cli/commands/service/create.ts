@@ -5,6 +5,7 @@ import { pinServiceImage } from '../../service/pin-service-image.ts'
 import { createService, flagSource, waitUnlessDetached } from '../../service/service-api.ts'
 import { CREATE_FLAGS } from '../../service/service-flags.ts'
 import { newServiceSpec } from '../../service/service-spec.ts'
+import { checkServicePorts, confirmPorts } from '../../swarm/confirm-ports.ts'
 
 export const SERVICE_CREATE = command({
   usage: '[OPTIONS] IMAGE [COMMAND] [ARG...]',
@@ -20,6 +21,7 @@ export const SERVICE_CREATE = command({
     const unpinnedSpec = await newServiceSpec(input, flagSource(context))
     const auth = flags['with-registry-auth'] ? await registryAuth(context, words[0] ?? '') : {}
     const spec = flags['no-resolve-image'] ? unpinnedSpec : await pinServiceImage(context, unpinnedSpec, auth)
+    await confirmPorts(context, await checkServicePorts(context, [spec]), flags.yes)
     const id = await createService(context, spec, auth)
     print(context, id)
     await waitUnlessDetached(context, id, flags)

@@ -1,4 +1,5 @@
-import { print } from '../../cli-context.ts'
+import type { Service } from '../../../api/engine/swarm-json.ts'
+import { print, type CliContext } from '../../cli-context.ts'
 import { command, type Command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
@@ -9,6 +10,7 @@ import { pinServiceImage } from '../../service/pin-service-image.ts'
 import { flagSource, getService, updateService, waitUnlessDetached } from '../../service/service-api.ts'
 import { UPDATE_FLAGS } from '../../service/service-flags.ts'
 import { changedServiceSpec } from '../../service/service-spec.ts'
+import { checkPorts, checkServicePorts, confirmPorts, TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
 export const SERVICE_UPDATE = command({
   usage: '[OPTIONS] SERVICE',
@@ -29,6 +31,9 @@ export const SERVICE_UPDATE = command({
     const auth = flags['with-registry-auth'] ? await registryAuth(context, image) : {}
     const shouldPinImage = flags.image !== undefined && !flags['no-resolve-image']
     const spec = shouldPinImage ? await pinServiceImage(context, unpinnedSpec, auth) : unpinnedSpec
+    if (flags.rollback) await confirmRollbackPorts(context, service, 'previous', flags.yes)
+    else if (input.given.has('publish-add'))
+      await confirmPorts(context, await checkServicePorts(context, [spec]), flags.yes)
     await updateService(context, service, spec, {
       ...(flags.rollback ? { query: { rollback: 'previous' } } : {}),
       ...auth,
@@ -73,12 +78,23 @@ export const SERVICE_ROLLBACK = command({
     detach: toggle('Exit immediately instead of waiting until the tasks run', { short: 'd' }),
     'last-good': toggle('Roll back to the last known good spec instead of the previous one, keeping the replica count'),
     quiet: toggle('Do not show progress', { short: 'q' }),
+    ...TAKE_PORTS_FLAG,
   },
   run: async (context, { words: [ref = ''], flags }) => {
     const service = await getService(context, ref)
     const rollback = flags['last-good'] ? 'last-good' : 'previous'
+    await confirmRollbackPorts(context, service, rollback, flags.yes)
     await updateService(context, service, (service.Spec ?? {}) as JsonObject, { query: { rollback } })
     print(context, ref)
     await waitUnlessDetached(context, service.ID ?? '', flags, true)
   },
 })
+
+async function confirmRollbackPorts(
+  context: CliContext,
+  { ID }: Service,
+  To: 'previous' | 'last-good',
+  isAgreed: boolean,
+): Promise<void> {
+  await confirmPorts(context, await checkPorts(context, { Rollback: { Service: ID, To } }), isAgreed)
+}

@@ -19,6 +19,7 @@ import {
   readStack,
   resolveImageOf,
 } from './stack-input.ts'
+import { TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
 export const STACK_DEPLOY = command({
   usage: '[OPTIONS] STACK',
@@ -30,6 +31,7 @@ export const STACK_DEPLOY = command({
   flags: {
     ...FILE_FLAGS,
     ...DETACH_FLAG,
+    ...TAKE_PORTS_FLAG,
     build: toggle('Build images in the cluster, and send the files of relative mounts that have :ro'),
     'no-backup': toggle('Do not back the stack up before a migration, or a new image of a database'),
     plan: text("Deploy only if the changes are those of this plan: a file from 'stack plan --out', or a plan ID", {
@@ -49,6 +51,7 @@ export const STACK_DEPLOY = command({
       wait: shouldWait(context, input),
       withRegistryAuth: flags['with-registry-auth'],
       skipsBackup: flags['no-backup'],
+      takesPorts: flags.yes,
       rollbackOnFailure: flags['rollback-on-failure'],
     }
     if (flags.plan !== undefined) {

@@ -5,6 +5,7 @@ import { rollbackStack } from '../../stack/deploy-to-shoal.ts'
 import { awaitJobs } from '../../stack/watch-stack.ts'
 import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
 import { DETACH_FLAG, shouldWait, revisionNumber, showPlan } from './stack-input.ts'
+import { confirmPorts, TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
 export const STACK_ROLLBACK = command({
   usage: '[OPTIONS] STACK [REVISION]',
@@ -12,6 +13,7 @@ export const STACK_ROLLBACK = command({
   words: [1, 2],
   flags: {
     ...DETACH_FLAG,
+    ...TAKE_PORTS_FLAG,
     'dry-run': toggle('Only show what would change (exit status 2 if there are changes)'),
     quiet: toggle('Do not show progress', { short: 'q' }),
   },
@@ -20,12 +22,12 @@ export const STACK_ROLLBACK = command({
     const [name = ''] = words
     const revision = revisionNumber(words[1])
     await requireStackApi(context)
-    if (flags['dry-run']) {
-      const body = revision === undefined ? {} : { Revision: revision }
-      const plan = (await context.api().post(stackPath(name, 'rollback'), body, { plan: true })) as StackPlan
-      return showPlan(context, plan, undefined)
-    }
+    const body = revision === undefined ? {} : { Revision: revision }
+    const readPlan = async (): Promise<StackPlan> =>
+      (await context.api().post(stackPath(name, 'rollback'), body, { plan: true })) as StackPlan
+    if (flags['dry-run']) return showPlan(context, await readPlan(), undefined)
     await awaitJobs(context, name)
+    await confirmPorts(context, (await readPlan()).Ports, flags.yes)
     await rollbackStack(context, name, revision, { wait: shouldWait(context, input), quiet: flags.quiet })
   },
 })

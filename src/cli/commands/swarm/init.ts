@@ -1,3 +1,4 @@
+import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { count, texts, toggle } from '../../command/flag.ts'
@@ -5,6 +6,7 @@ import { joinCommand, printUnlockKey } from '../../swarm/swarm-api.ts'
 import { HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 import { DEFAULT_LISTEN_ADDRESS, MEMBER_FLAGS } from './address-flags.ts'
+import { checkHostPorts, confirmPorts, TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
 export const SWARM_INIT = command({
   usage: '[OPTIONS]',
@@ -14,6 +16,7 @@ export const SWARM_INIT = command({
     ...MEMBER_FLAGS,
     ...SETTING_FLAGS,
     ...HTTP_FLAGS,
+    ...TAKE_PORTS_FLAG,
     autolock: toggle('Require the unlock key to restart a manager (autolock)'),
     'data-path-port': count('UDP port for overlay network traffic (default 4789)', { value: 'uint32' }),
     'default-addr-pool': texts('Address pool for the subnets of overlay networks, such as 10.20.0.0/16', {
@@ -24,6 +27,9 @@ export const SWARM_INIT = command({
   },
   run: async (context, { flags, given }) => {
     const pool = flags['default-addr-pool'].flatMap(text => text.split(','))
+    const Labels = Object.fromEntries(httpLabels(flags, given))
+    if (Labels[HTTP_INGRESS] === 'true')
+      await confirmPorts(context, await checkHostPorts(context, { SwarmLabels: Labels }), flags.yes)
     const nodeId = await context
       .api()
       .post('/swarm/init', {
@@ -35,7 +41,7 @@ export const SWARM_INIT = command({
         SubnetSize: flags['default-addr-pool-mask-length'] ?? 0,
         ForceNewCluster: flags['force-new-cluster'],
         Availability: flags.availability ?? 'active',
-        Spec: { ...withSettings({}, flags), Labels: Object.fromEntries(httpLabels(flags, given)) },
+        Spec: { ...withSettings({}, flags), Labels },
         AutoLockManagers: flags.autolock,
       })
       .catch(rethrowWithFlags)

@@ -4,6 +4,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { joinCommand, readSelf, readSwarm, updateSwarm } from '../../swarm/swarm-api.ts'
 import { DEFAULT_LISTEN_ADDRESS, MEMBER_FLAGS } from './address-flags.ts'
+import { checkHostPorts, confirmPorts, TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
 const DEFAULT_MANAGER_PORT = 2377
 
@@ -11,9 +12,12 @@ export const SWARM_JOIN = command({
   usage: '[OPTIONS] HOST:PORT',
   examples: ['shoal swarm join --token "$JOIN_TOKEN" 192.0.2.11:2377'],
   words: [1, 1],
-  flags: { ...MEMBER_FLAGS, token: text("Join token, as printed by 'swarm join-token'") },
+  flags: { ...MEMBER_FLAGS, ...TAKE_PORTS_FLAG, token: text("Join token, as printed by 'swarm join-token'") },
   run: async (context, { words: [remote = ''], flags }) => {
     if (flags.token === undefined) throw badUsage("--token is missing: 'swarm join-token worker' on a manager shows it")
+    const ports = await checkHostPorts(context, { RemoteAddr: withPort(remote), JoinToken: flags.token })
+    // An unchecked host is worth a word only if the join succeeds.
+    await confirmPorts(context, ports && { ...ports, Unchecked: [] }, flags.yes)
     await context.api().post('/swarm/join', {
       RemoteAddrs: [withPort(remote)],
       JoinToken: flags.token,
@@ -22,6 +26,7 @@ export const SWARM_JOIN = command({
       DataPathAddr: flags['data-path-addr'] ?? '',
       Availability: flags.availability ?? 'active',
     })
+    await confirmPorts(context, ports && { ...ports, Conflicts: [] }, true)
     const { isManager } = await readSelf(context)
     print(context, `This node joined a swarm as a ${isManager ? 'manager' : 'worker'}.`)
   },

@@ -2,6 +2,7 @@ import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { CLOSED_PORTS } from '../../../api/swarm/labels/closed-ports.ts'
 import { ENCRYPTED_NETWORKS, IMMUTABLE_SECRETS, INGRESS_SUBNET_ADD, KEYS_RENEWED } from '../../../api/swarm/defaults.ts'
 import { ALLOWED_POWERS, HOST_POWERS } from '../../../api/swarm/host/host-powers.ts'
+import { HTTP_INGRESS, HTTP_NODES } from '../../../api/swarm/http/ingress-settings.ts'
 import { EXPOSED_BY_DEFAULT } from '../../../api/swarm/http/traefik/exposure.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
@@ -11,6 +12,7 @@ import { badUsage } from '../../command/parse.ts'
 import { printUnlockKey, readSwarm, updateSwarm } from '../../swarm/swarm-api.ts'
 import { DASHBOARD_FLAGS, HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
+import { checkPorts, confirmPorts, TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
 /** The cluster label that stores each of these flags, since Docker's swarm spec has no fields for them. */
 const LABELS_BY_FLAG = {
@@ -28,6 +30,7 @@ export const SWARM_UPDATE = command({
     ...SETTING_FLAGS,
     ...HTTP_FLAGS,
     ...DASHBOARD_FLAGS,
+    ...TAKE_PORTS_FLAG,
     allow: texts(`Host access that services may request: ${HOST_POWERS.join(', ')}, or none`),
     autolock: toggle('Require the unlock key to restart a manager (autolock): true or false', { takesWord: true }),
     'closed-ports': toggle("Close the cluster's own ports to hosts that are not nodes: true or false", {
@@ -46,7 +49,7 @@ export const SWARM_UPDATE = command({
     'renew-network-keys': toggle('Rotate the keys of encrypted overlay networks'),
   },
   run: async (context, { flags, given }) => {
-    if (given.size === 0) throw badUsage('nothing to update: see --help for the settings')
+    if ([...given].every(name => name === 'yes')) throw badUsage('nothing to update: see --help for the settings')
     const labels = Object.entries(LABELS_BY_FLAG).flatMap(([name, label]): (readonly [string, string])[] =>
       given.has(name) ? [[label, String(flags[name as keyof typeof LABELS_BY_FLAG])]] : [],
     )
@@ -56,10 +59,14 @@ export const SWARM_UPDATE = command({
     if (given.has('allow')) labels.push([ALLOWED_POWERS, powersOf(flags.allow)])
     const swarm = await readSwarm(context)
     const before = swarm.Spec ?? {}
+    const Labels = { ...before.Labels, ...Object.fromEntries(labels) }
+    const mayTakePorts = [HTTP_INGRESS, HTTP_NODES].some(name => Labels[name] !== before.Labels?.[name])
+    if (mayTakePorts && Labels[HTTP_INGRESS] === 'true')
+      await confirmPorts(context, await checkPorts(context, { SwarmLabels: Labels }), flags.yes)
     await updateSwarm(context, swarm, {
       ...withSettings(before, flags),
       ...(given.has('autolock') ? { EncryptionConfig: { AutoLockManagers: flags.autolock } } : {}),
-      Labels: { ...before.Labels, ...Object.fromEntries(labels) },
+      Labels,
     }).catch(rethrowWithFlags)
     if (given.has('ingress-subnet-add')) await checkSubnetAdded(context)
     print(context, 'Swarm updated.')

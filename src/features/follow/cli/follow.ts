@@ -34,7 +34,7 @@ const FLAGS = {
   'registry-auth': texts('Give the stack your credentials for this registry', { value: 'registry' }),
   trusted: toggle("Deploy with an admin's rights: whoever can push is root on all nodes"),
   username: text('User name for HTTPS', { short: 'u' }),
-  yes: toggle('Also deploy commits that detach a service from its data', { short: 'y' }),
+  yes: toggle('Also deploy commits that detach a service from its data, or take a port from a program', { short: 'y' }),
 }
 
 export const STACK_FOLLOW = command({

@@ -16,6 +16,7 @@ const RUN_STEP_FAILED_PATTERN = /did not complete successfully|returned a non-ze
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
 const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
+  port: 'It would take a port from a program that runs on a node.',
   foreign: "It has none of the stack's services.",
   variables: 'A variable that had a value is no longer set.',
   unset: 'It passes on a variable that is not set.',

@@ -20,7 +20,9 @@ export const STACK_SYNC = command({
     commit: text('Refuse unless the branch is at this commit; implies --wait', { value: 'id' }),
     prune: toggle('This time, remove services that the file no longer has'),
     wait: toggle('Wait for the sync to finish, and exit with 1 if the commit is not deployed'),
-    yes: toggle('This time, deploy even if a service is detached from its data', { short: 'y' }),
+    yes: toggle('This time, deploy even if a service is detached from its data, or a program loses its port', {
+      short: 'y',
+    }),
   },
   run: async (context, { words: [stack = ''], flags }) => {
     if (flags.commit?.trim() === '') throw notSyncedError('--commit is empty. Check that its variable is set')

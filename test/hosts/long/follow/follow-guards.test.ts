@@ -126,6 +126,17 @@ test('parting a service from its data waits for a yes to that commit, and prunin
   await world.remove('data')
 })
 
+test('a commit that would take a port from a program of the host waits for a yes', async () => {
+  await world.lab.lab('exec', '1', 'busybox', 'httpd', '-p', '8090', '-h', '/usr/share/doc')
+  const repository = world.server.create('ports')
+  const commit = repository.push('First', { 'compose.yaml': sleeperFile('ports: ["8090:80"]') })
+  await world.follow('ports', repository)
+  const { Output = '' } = await world.reaches('ports', 'unconfirmed', commit)
+  assert.match(Output, /service ports_app would take port 8090\/tcp from busybox on h1/)
+  await world.shoal(0, ['stack', 'sync', '--wait', '--yes', '--commit', commit, 'ports'])
+  await world.remove('ports')
+})
+
 test('with --plan-only a tag is planned, and deployed by a sync alone', async () => {
   const repository = world.server.create('plans')
   const tagged = repository.push('Tagged', { 'compose.yaml': sleeperFile('hostname: c${SHOAL_COMMIT}') })
