@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
-import type { HostSubnets } from '../addresses/host-subnets.ts'
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import { hiddenRouteFaults } from './hidden-routes.ts'
 
 function hiddenRoutes(host: Partial<HostSubnets>, table: Partial<OverlayTable>): readonly (string | undefined)[] {

@@ -1,7 +1,7 @@
 import type { NetworkFault } from '../../../src/api/engine/network-examination.ts'
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import { formatIpSubnet, parseIpSubnet, subnetsOverlap, type IpSubnet } from '../../../src/base/ip-address.ts'
-import type { HostSubnets } from '../addresses/host-subnets.ts'
+import type { HostSubnets } from '../../../src/base/address-pool.ts'
 import type { NetworkRecord } from '../network-records.ts'
 import { GATEWAY_BRIDGE } from '../network-registry.ts'
 
