@@ -1,3 +1,4 @@
+import { make } from '../../src/api/codec/codec.ts'
 import { askedPowers, allowedPowers } from '../../src/api/swarm/host/host-powers.ts'
 import { hostSettingsToJson } from '../../src/api/swarm/host/host-settings.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
@@ -18,6 +19,13 @@ export function withHostSettings(spec: ServiceSpec, before?: ServiceSpec): Servi
   if (host === undefined) return spec
   if (Object.keys(hostSettingsToJson(host)).length === 0) return { ...spec, task: { ...task, container } }
   return { ...spec, task: { ...task, container: { ...container, host }, networks: networksOf(task.networks, host) } }
+}
+
+/** A stored spec for an update that restores it. If it had no host settings, it must ask to remove the present ones. */
+export function withOwnHostSettings(spec: ServiceSpec, present: ServiceSpec | undefined): ServiceSpec {
+  const { task } = spec
+  if (task?.container === undefined || task.container.host || !present?.task?.container?.host) return spec
+  return { ...spec, task: { ...task, container: { ...task.container, host: make('HostSettings', {}) } } }
 }
 
 /** Applies network mode and aliases to the list of networks, which all other code reads. */

@@ -4,6 +4,7 @@ import type { ChangeStackRequest, StackChange, StackContent } from '../../src/ap
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { AFTER_FAILURE, revisionCause, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { withOwnHostSettings } from '../control/host-settings.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import { removeService } from '../control/service-commands.ts'
 import { adjustedSpec } from '../store/admission-hooks.ts'
@@ -74,9 +75,9 @@ export function applyStack(
   }
   const specToRestore = (spec: ServiceSpec): ServiceSpec => {
     const source = sourceOf(nameOf({ spec }))
-    return source === undefined
-      ? spec
-      : withoutRerun(tx, source, keepManualChanges(tx, request, specIn(source, nameOf({ spec })) ?? spec))
+    if (source === undefined) return spec
+    const restored = withoutRerun(tx, source, keepManualChanges(tx, request, specIn(source, nameOf({ spec })) ?? spec))
+    return withOwnHostSettings(restored, tx.findByName('service', nameOf({ spec }))?.spec)
   }
   const blobIdOf = (use: BlobUse): string | undefined => {
     const source = sourceOf(use.service)

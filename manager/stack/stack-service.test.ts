@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
+import { hostSettingsFromJson } from '../../src/api/swarm/host/host-settings.ts'
 import type { Service, StoreObject } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { ChangeStackRequest, ChangeStackResponse, StackContent } from '../../src/api/generated/stacks.ts'
@@ -174,6 +175,17 @@ for (const [what, next] of [
     await deploy({ services: [web(next.port, { replicated: { replicas: next.replicas } })] })
     assert.equal(store.view().get('stack', 'shop')?.revisions[1]?.unapproved, true)
   })
+
+test('a rollback removes the host settings that its target did not have', async () => {
+  const { deploy, store } = await createWorld()
+  const host = hostSettingsFromJson({ Aliases: ['www'] })
+  const hostOf = (): unknown => store.view().list('service')[0]?.spec?.task?.container?.host
+  await deploy({ services: [web(80)] })
+  await deploy({ services: [web(80, { task: { container: { image: 'web:1', host } } })] })
+  assert.notEqual(hostOf(), undefined)
+  await deploy()
+  assert.equal(hostOf(), undefined)
+})
 
 test('a rollback passes a stop and a start, and undoes the deployment before them', async () => {
   const { deploy, store } = await createWorld()
