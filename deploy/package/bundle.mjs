@@ -1,32 +1,34 @@
 /**
- * node deploy/package/bundle.mjs: joins each program of a built checkout with the packages that it uses into a few
- * files, in bundle/ at the same place as in dist/. Only packages with machine code stay outside. SHOAL_RELEASE_SITE has
- * the address and key of a release as JSON, for the command line.
+ * node deploy/package/bundle.mjs: joins the sources of each program with the packages that it uses into a few files,
+ * in bundle/ at the same place as in dist/. Only packages with machine code stay outside. It runs after
+ * embed-scripts.mjs, stamp.mjs and page.mjs. SHOAL_RELEASE_SITE has the address and key of a release as JSON, for the
+ * command line.
  */
 import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, relative, resolve, sep } from 'node:path'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { decode, encode } from '@jridgewell/sourcemap-codec'
 import { build } from 'esbuild'
+import { FROM_SOURCES, generatedOrSource } from './esbuild-options.mjs'
 
 const root = resolve(import.meta.dirname, '../..')
 const PROGRAMS = [
-  'src/daemon/main.js',
-  'src/daemon/manager/manager-main.js',
-  'src/daemon/recovery/show-log-ends-main.js',
-  'src/platform/storage/log-thread.js',
+  'src/daemon/main.ts',
+  'src/daemon/manager/manager-main.ts',
+  'src/daemon/recovery/show-log-ends-main.ts',
+  'src/platform/storage/log-thread.ts',
 ]
 /** Packages that few commands need: files of their own, which the others do not have to read. */
 const APART = ['age-encryption', 'protobufjs', 're2js', 'tar-stream', 'yaml']
-const CLI_MAIN = 'dist/src/cli/main.js'
+const CLI_MAIN = 'src/cli/main.ts'
 /**
  * The parts of the command line, since a start takes time for each byte that it loads. A part has the modules that
  * match, and those that they import statically, unless an earlier part has them.
  */
 const CLI_PARTS = {
-  main: /cli\/main\.js/,
+  main: /cli\/main\.ts/,
   lists: /commands\/((?!machine)\w+\/(list|.*tasks|dial)|container\/exec|system\/status)|client\/.*connection/,
-  compose: /commands\/(compose\/(ps|exec)|\w+\/logs)\.js/,
+  compose: /commands\/(compose\/(ps|exec)|\w+\/logs)\.ts/,
   up: /cli\/(up\/|build-in-cluster)/,
   rest: /./,
 }
@@ -38,17 +40,17 @@ const LINE_LENGTH = 500
 const LOAD_PART = '$part$'
 const NO_HASH = '-'.repeat(16)
 const COMMON = {
-  absWorkingDir: root,
-  platform: 'node',
-  target: 'node20',
-  bundle: true,
+  ...FROM_SOURCES,
   minifySyntax: true,
   minifyWhitespace: true,
   sourcemap: true,
   sourcesContent: false,
   metafile: true,
-  logLevel: 'warning',
 }
+/** The sources that ask for their own place. A plugin that looked at all the others would slow esbuild down. */
+const WITH_PLACE = ['agent', 'manager', 'src']
+  .flatMap(folder => readdirSync(join(root, folder), { recursive: true }).map(name => join(root, folder, name)))
+  .filter(file => file.endsWith('.ts') && readFileSync(file, 'utf8').includes('import.meta.url'))
 
 /**
  * A module that runs, with what CommonJS packages inside ask for. A process holds all text that it has loaded, so
@@ -57,7 +59,7 @@ const COMMON = {
 async function bundleProgram(program) {
   const { metafile } = await build({
     ...COMMON,
-    entryPoints: [join('dist', program)],
+    entryPoints: [program],
     outdir: dirname(join('bundle', program)),
     format: 'esm',
     splitting: true,
@@ -70,7 +72,7 @@ async function bundleProgram(program) {
         `import{loadPart as ${LOAD_PART}}from'./load-part.js';` +
         "import{createRequire as shoalRequire}from'node:module';const require=shoalRequire(import.meta.url);",
     },
-    plugins: [{ name: 'places', setup: keepPlaces(dirname(join(root, 'bundle', program))) }],
+    plugins: [...COMMON.plugins, { name: 'places', setup: keepPlaces(dirname(join(root, 'bundle', program))) }],
   })
   cpSync(join(import.meta.dirname, 'load-part.mjs'), join(root, 'bundle', dirname(program), 'load-part.js'))
   for (const [file, { imports }] of Object.entries(metafile.outputs)) useLoadPart(join(root, file), imports)
@@ -138,7 +140,7 @@ async function bundleCli() {
 function assignParts(inputs) {
   const partOf = new Map()
   const add = (file, part) => {
-    if (partOf.has(file) || !file.startsWith('dist/')) return
+    if (partOf.has(file) || !/^(agent|dist|manager|src)\//.test(file)) return
     partOf.set(file, part)
     for (const { path, kind } of inputs[file].imports) if (kind !== 'dynamic-import') add(path, part)
   }
@@ -150,7 +152,7 @@ function assignParts(inputs) {
 /** Imports a module of another part as `./PART.cjs#MODULE`, so that no module exists twice. */
 const useOtherParts = (part, partOf) => context =>
   context.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => {
-    const file = relative(root, resolve(resolveDir, path)).replaceAll(sep, '/')
+    const file = relative(root, generatedOrSource(resolve(resolveDir, path))).replaceAll(sep, '/')
     const home = partOf.get(file) ?? part
     return home === part ? undefined : { path: `./${home}.cjs#${file}`, external: true }
   })
@@ -167,7 +169,7 @@ async function bundleScript(name, contents, plugins) {
     external: ['koffi'],
     banner: { js: `/*${NO_HASH}*/(function(exports,require,module){${name in CLI_PARTS ? '"use strict";' : ''}` },
     footer: { js: '})' },
-    plugins,
+    plugins: [...plugins, ...COMMON.plugins],
   })
   keepAscii(outfile)
   // V8 knows the text that its code belongs to by the length only.
@@ -188,18 +190,17 @@ function keepApart(context) {
 function nameReleaseSite(context) {
   const site = process.env.SHOAL_RELEASE_SITE
   if (!site) return
-  context.onLoad({ filter: /[\\/]release[\\/]release-site\.js$/ }, () => ({
+  context.onLoad({ filter: /[\\/]release[\\/]release-site\.ts$/ }, () => ({
     contents: `export const RELEASE_SITE = ${JSON.stringify(JSON.parse(site))}`,
   }))
 }
 
 /** Sources find programs beside themselves; joined into another file, they still look from their own place. */
 const keepPlaces = folder => context =>
-  context.onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, ({ path }) => {
-    const text = readFileSync(path, 'utf8')
-    if (!text.includes('import.meta.url')) return undefined
-    const place = relative(folder, path.replace(join(root, 'dist'), join(root, 'bundle'))).replaceAll(sep, '/')
-    return { contents: text.replaceAll('import.meta.url', `new URL(${JSON.stringify(place)},import.meta.url)`) }
+  context.onLoad({ filter: new RegExp(`(${WITH_PLACE.map(file => basename(file)).join('|')})$`) }, ({ path }) => {
+    const bundled = join(root, 'bundle', relative(root, path)).replace(/\.ts$/, '.js')
+    const url = `new URL(${JSON.stringify(relative(folder, bundled).replaceAll(sep, '/'))},import.meta.url)`
+    return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url), loader: 'ts' }
   })
 
 /** The packages whose files are inside. */

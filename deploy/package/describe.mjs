@@ -1,17 +1,17 @@
 /**
- * node deploy/package/describe.mjs FOLDER: writes the manual pages, and completion for bash, zsh and fish, from the
- * commands and flags of a built checkout.
+ * describe.mjs FOLDER: writes the manual pages, and completion for bash, zsh and fish, from the commands and flags.
+ * source.mjs compiles and runs it.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { TABLE } from '../../dist/src/cli/command-table.js'
-import { bashScript } from '../../dist/src/cli/describe/bash.js'
-import { describeCommands } from '../../dist/src/cli/describe/described.js'
-import { fishScript } from '../../dist/src/cli/describe/fish.js'
-import { manPages } from '../../dist/src/cli/describe/man.js'
-import { zshScript } from '../../dist/src/cli/describe/zsh.js'
-import { PROGRAM_FLAGS } from '../../dist/src/daemon/config/settings/parse-flags.js'
-import { VERSION } from '../../dist/src/daemon/version.js'
+import { TABLE } from '../../src/cli/command-table.ts'
+import { bashScript } from '../../src/cli/describe/bash.ts'
+import { describeCommands } from '../../src/cli/describe/described.ts'
+import { fishScript } from '../../src/cli/describe/fish.ts'
+import { manPages } from '../../src/cli/describe/man.ts'
+import { zshScript } from '../../src/cli/describe/zsh.ts'
+import { PROGRAM_FLAGS } from '../../src/daemon/config/settings/parse-flags.ts'
+import { VERSION } from '../../src/daemon/version.ts'
 
 const commands = await describeCommands(TABLE, PROGRAM_FLAGS)
 

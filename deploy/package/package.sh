@@ -22,6 +22,7 @@ for arch in "${architectures[@]}"; do check_compiler "$arch"; done
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+node deploy/setup/build.mjs
 node deploy/package/source.mjs "$work/source"
 for arch in "${architectures[@]}"; do
   node "$work/source/deploy/package/download.mjs" "$arch" "$work/$arch"

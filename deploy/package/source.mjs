@@ -1,10 +1,13 @@
 /**
- * node deploy/package/source.mjs FOLDER: builds a checkout, and writes its package source: all of Shoal that the
+ * node deploy/package/source.mjs FOLDER: writes the package source of a bundled checkout: all of Shoal that the
  * packages for hosts are made of, without machine code. download.mjs and assemble.sh, which are part of it, do the
  * rest. Only assemble.sh needs Linux and a compiler, so `shoal machine add` can leave that step to a server.
  */
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
+import { build } from 'esbuild'
+import { FROM_SOURCES } from './esbuild-options.mjs'
 import { node } from './programs.mjs'
 
 const root = resolve(import.meta.dirname, '../..')
@@ -15,7 +18,8 @@ const { packages: locked } = JSON.parse(read('package-lock.json'))
 /** The libraries with machine code, which stay outside the bundles. */
 const NATIVE = ['classic-level', 'koffi']
 const CPUS = { amd64: 'x64', arm64: 'arm64' }
-const TOOLS = ['package.json', 'LICENSE', 'CHANGELOG.md', 'deploy/package', 'dist/src/base/host-needs.js']
+const TOOLS = ['package.json', 'LICENSE', 'CHANGELOG.md', 'deploy/package']
+const MODULE = { ...FROM_SOURCES, format: 'esm' }
 /** The monitor, and the code that V8 has compiled (deploy/bin/cli.cjs). */
 const MACHINE_CODE = /^shoal-monitor$|\.v\d/
 
@@ -49,10 +53,28 @@ function downloadsFor(architecture) {
   return [{ path: 'node', spec, integrity }, ...modulesFor(CPUS[architecture])]
 }
 
-node([join(root, 'deploy/setup/build.mjs')])
+async function describe() {
+  const outdir = mkdtempSync(join(tmpdir(), 'shoal-describe-'))
+  process.once('exit', () => rmSync(outdir, { recursive: true }))
+  const entryPoints = ['deploy/package/describe.mjs']
+  await build({
+    ...MODULE,
+    entryPoints,
+    outdir,
+    outExtension: { '.js': '.mjs' },
+    splitting: true,
+    packages: 'external',
+  })
+  // The checkout may be read-only, so the program is outside and finds its packages through a link.
+  symlinkSync(join(root, 'node_modules'), join(outdir, 'node_modules'), 'junction')
+  node([join(outdir, 'describe.mjs'), join(folder, 'describe')])
+}
+
 const shipped = JSON.parse(read('package.json')).files.filter(path => !path.startsWith('!'))
 copy(['package.json', ...shipped], join(folder, 'lib'))
 copy(TOOLS, folder)
-node([join(import.meta.dirname, 'describe.mjs'), join(folder, 'describe')])
+// For fill.mjs.
+await build({ ...MODULE, entryPoints: ['src/base/host-needs.ts'], outdir: join(folder, 'dist/src/base') })
+await describe()
 const downloads = Object.fromEntries(Object.keys(CPUS).map(architecture => [architecture, downloadsFor(architecture)]))
 writeFileSync(join(folder, 'downloads.json'), JSON.stringify(downloads))

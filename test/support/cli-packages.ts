@@ -16,7 +16,7 @@ export class CliPackages {
 
   static async bundle(root: string): Promise<CliPackages> {
     mkdirSync(root, { recursive: true })
-    for (const path of ['deploy', 'dist', 'package.json', 'LICENSE'])
+    for (const path of ['agent', 'deploy', 'dist', 'manager', 'src', 'package.json', 'tsconfig.json', 'LICENSE'])
       cpSync(path, join(root, path), { recursive: true })
     symlinkSync(resolve('node_modules'), join(root, 'node_modules'))
     await succeed(process.execPath, [join(root, 'deploy/package/bundle.mjs')])
