@@ -1,11 +1,12 @@
 /**
- * node deploy/package/stamp.mjs [ROOT]: writes the build's id into the compiled src/base/build-id.ts. It is the commit,
- * with ".dirty" for uncommitted changes; without git, "src." and a digest of the sources. Equal input gives equal ids.
+ * node deploy/package/stamp.mjs [ROOT [COPY]]: writes the build's id into the compiled src/base/build-id.ts, in ROOT or
+ * in a copy of it. The id is ROOT's commit, with ".dirty" for uncommitted changes; without git, "src." and a digest of
+ * the sources. Equal input gives equal ids.
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { readFileSync, readdirSync, realpathSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, readdirSync, realpathSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 
 const root = realpathSync(process.argv[2] ?? join(import.meta.dirname, '../..'))
 const DIGITS = 8
@@ -34,7 +35,10 @@ function sourcesId() {
   return `src.${hash.digest('hex').slice(0, DIGITS)}`
 }
 
-const file = join(root, 'dist/src/base/build-id.js')
+const file = join(process.argv[3] ?? root, 'dist/src/base/build-id.js')
 const text = `export const BUILD_ID = '${commitId() ?? sourcesId()}';\n`
 // A newer file would make the next daemon replace its manager for nothing.
-if (readFileSync(file, 'utf8') !== text) writeFileSync(file, text)
+if (!existsSync(file) || readFileSync(file, 'utf8') !== text) {
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(file, text)
+}

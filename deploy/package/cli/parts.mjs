@@ -1,5 +1,5 @@
 /** What the packages of the command line are made of. They take it from bundle/, which bundle.mjs writes. */
-import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -34,8 +34,9 @@ export function bundledFiles() {
 }
 
 /** A folder that is removed when the script ends. */
-export function workFolder() {
-  const folder = mkdtempSync(join(tmpdir(), 'shoal-cli-'))
+export function workFolder(parent = tmpdir()) {
+  mkdirSync(parent, { recursive: true })
+  const folder = mkdtempSync(join(parent, 'shoal-cli-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   return folder
 }
