@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # bash SOURCE/deploy/package/assemble.sh ARCH DOWNLOADS FORMAT…: compiles the monitor of a package source (source.mjs),
 # and writes a package of each format (deb, rpm) into the working directory. DOWNLOADS is the folder of download.mjs.
+# With SHOAL_MONITOR=FOLDER (agent/monitor of an installed package) and SHOAL_STRIP=0, it needs no build tools.
 set -euo pipefail
 shopt -s inherit_errexit
 umask 022
@@ -28,8 +29,10 @@ write_tree "$arch" "$work/tree"
 version=$(node -p 'require(process.argv[1]).version' "$source/package.json")
 # dpkg and rpm sort 1.0.0~rc.1 before 1.0.0.
 package_version=${version/-/\~}
-for format in "${@:3}"; do
+# Each format changes its tree, so all but the last get a copy.
+for format in "${@:3:$#-3}"; do
   cp -a "$work/tree" "$work/root"
   "write_$format" "$arch" "$work/root"
   rm -rf "$work/root"
 done
+"write_${!#}" "$arch" "$work/tree"

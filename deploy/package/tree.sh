@@ -27,8 +27,19 @@ install_modules() {
     ! -iname 'licen*' -delete
   rm -rf "$npm"/node_modules/@koromix/*/musl_*
   find "$npm/node_modules" -type f -exec chmod 644 {} +
-  find "$npm/node_modules" -name '*.node' -exec "${compiler[$arch]}-strip" --strip-unneeded {} +
-  cp -r "$npm/node_modules" "$lib/"
+  mv "$npm/node_modules" "$lib/"
+}
+
+# compile_monitor ARCH FOLDER: also writes build-info, which says what the binary was made of.
+compile_monitor() {
+  local target=${compiler[$1]} folder=$2 openssl
+  openssl=$(openssl_of "$1")
+  make -s -C "$folder" clean shoal-monitor CC="$target-gcc" \
+    CPPFLAGS="-I$openssl/include -I$openssl/include/$target" LDFLAGS="-L$openssl/lib/$target"
+  {
+    bash "$here/monitor-digests.sh" "$folder/shoal-monitor"
+    sed -n 's/^Version:/OpenSSL:/p' "$openssl/lib/$target/pkgconfig/libcrypto.pc"
+  } >"$folder/build-info"
 }
 
 write_docs() {
@@ -58,20 +69,27 @@ check_compiler() {
 
 # write_tree ARCH ROOT
 write_tree() {
-  local arch=$1 root=$2 lib=$2/usr/lib/shoal node=$work/package openssl target=${compiler[$1]}
+  local arch=$1 root=$2 lib=$2/usr/lib/shoal node=$work/package target=${compiler[$1]}
   local units=$source/lib/deploy/systemd
-  openssl=$(openssl_of "$arch")
   mkdir -p "$root"/{etc/shoal,usr/bin,usr/lib/systemd/system} "$lib/bin"
   cp -r --no-preserve=mode "$source/lib/." "$lib"
   # A source from Windows has no modes.
   find "$lib/deploy" -type f -exec awk '{ exit !/^#!/ }' {} \; -exec chmod +x {} +
-  make -s -C "$lib/agent/monitor" clean shoal-monitor CC="$target-gcc" \
-    CPPFLAGS="-I$openssl/include -I$openssl/include/$target" LDFLAGS="-L$openssl/lib/$target"
+  if [ -n "${SHOAL_MONITOR:-}" ]; then
+    cp "$SHOAL_MONITOR"/{shoal-monitor,build-info} "$lib/agent/monitor/"
+  else
+    compile_monitor "$arch" "$lib/agent/monitor"
+  fi
   rm -r "$lib"/agent/{monitor/{*.c,*.h,Makefile},trees} "$lib"/{bundle/LICENSES,deploy/systemd}
-  tar -xzf "$downloads/node.tgz" -C "$work" --no-same-owner package/bin/node package/LICENSE
+  # Hosts with Shoal usually have igzip, which is faster.
+  tar -I "$(command -v igzip || echo gzip)" -xf "$downloads/node.tgz" -C "$work" --no-same-owner \
+    package/{bin/node,LICENSE}
   mv "$node/bin/node" "$lib/bin/node"
-  "$target-strip" "$lib/bin/node"
   install_modules "$arch" "$lib"
+  if [ "${SHOAL_STRIP:-}" != 0 ]; then
+    "$target-strip" "$lib/bin/node"
+    find "$lib/node_modules" -name '*.node' -exec "$target-strip" --strip-unneeded {} +
+  fi
   # Without a look for where it is: that would be a process more for each command.
   # shellcheck disable=SC2016 # the text to find
   sed 's|^root=.*|root=/usr/lib/shoal|; /readlink -f "$0"/d' "$lib/deploy/bin/shoal" >"$root/usr/bin/shoal"
@@ -82,7 +100,7 @@ write_tree() {
   # `docker shoal stack plan`: the stock command line finds its plugins there.
   mkdir -p "$root/usr/libexec/docker/cli-plugins"
   ln -s ../../../bin/shoal "$root/usr/libexec/docker/cli-plugins/docker-shoal"
-  write_docs "$root" "$node" "$(sed -n 's/^Version: //p' "$openssl/lib/$target/pkgconfig/libcrypto.pc")"
+  write_docs "$root" "$node" "$(sed -n 's/^OpenSSL: //p' "$lib/agent/monitor/build-info")"
 }
 
 # Gives all files the package's date and usual modes. A daemon tells builds apart by the size and date of their files,
