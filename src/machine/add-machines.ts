@@ -93,13 +93,15 @@ export async function addMachines(
 
   options.onBegin?.()
   await onAll(inspected, async ({ host, isClockOff }) => (isClockOff ? correctClock(host, deps) : undefined))
-  for (const { host, facts } of withoutShoal) await packages.buildIfMissing({ host, facts, cluster: cluster?.name })
+  const clusterId = cluster?.existing?.swarm.ID
+  for (const { host, facts } of withoutShoal) await packages.buildIfMissing({ host, facts, clusterId })
   await onAll(inspected, async each => install(each, packages, options, deps))
   if (cluster !== undefined)
     await formCluster(joiners, cluster, { ...options, addressPools }, { ...deps, known, logins, surveys, consent })
   else
     for (const each of inspected)
       await known.save({ ...known.find(each.name), Name: each.name, ...originOf(each, known) })
+  for (const { name, id } of known.clusters()) if (name === cluster?.name) packages.keepForCluster(id)
   return cluster?.name
 }
 

@@ -51,7 +51,7 @@ export async function upgradeMachines(
         ),
     )
     const order = upgradeOrder(members, nodes)
-    await preparePackages(order, packages, deps)
+    await preparePackages(order, (await manager?.api().get('/swarm'))?.ID, packages, deps)
     if (manager !== undefined && nodes.some(node => isNodeReady(node) && !announcesRestarts(node))) {
       deps.report(cluster ?? '', 'upgrade', 'a longer heartbeat period applies until the upgrade has finished')
       await lengthenHeartbeat(manager.api(), deps)
@@ -73,7 +73,12 @@ function announcesRestarts({ Description }: Node): boolean {
  * Checks all machines, and builds missing packages. Builds on a manager where possible, so that managers never run code
  * that a worker built.
  */
-async function preparePackages(order: readonly KnownMachine[], packages: Packages, deps: MachineDeps): Promise<void> {
+async function preparePackages(
+  order: readonly KnownMachine[],
+  clusterId: string | undefined,
+  packages: Packages,
+  deps: MachineDeps,
+): Promise<void> {
   const checked = await onAll(order, async machine => ({
     machine,
     facts: await checkMachine(machine, packages, deps),
@@ -81,7 +86,7 @@ async function preparePackages(order: readonly KnownMachine[], packages: Package
   const lastOfEachKind = new Map(checked.map(each => [`${each.facts.family} ${each.facts.architecture}`, each]))
   for (const { machine, facts } of lastOfEachKind.values()) {
     await using host = await SshHost.open(loginOf(machine), deps)
-    await packages.buildIfMissing({ host, facts, cluster: machine.Cluster })
+    await packages.buildIfMissing({ host, facts, clusterId })
   }
 }
 

@@ -16,6 +16,8 @@ export interface ProgramOptions {
   readonly stdoutBytesMax?: number
   /** Default: UTF-8. */
   readonly stdoutEncoding?: BufferEncoding
+  /** Also gets the output, as it arrives. */
+  readonly onStdout?: (chunk: Buffer) => void
   /** Ends the program with SIGTERM. */
   readonly signal?: AbortSignal
   /** Absent: the program reads from /dev/null. */
@@ -44,6 +46,7 @@ export async function runProgram(
     folder,
     stdoutBytesMax = Infinity,
     stdoutEncoding,
+    onStdout,
     signal,
     input,
     stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
@@ -63,6 +66,7 @@ export async function runProgram(
   let stdoutBytes = 0
   child.stdout?.on('data', (chunk: Buffer) => {
     chunks.push(chunk)
+    onStdout?.(chunk)
     if ((stdoutBytes += chunk.length) > stdoutBytesMax) stop()
   })
   child.stderr?.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))

@@ -8,9 +8,10 @@ export async function runTool(
   words: readonly string[],
   { environment, signal }: Pick<MachineDeps, 'environment' | 'signal'>,
   input: string | Readable = '',
+  onStdout?: (chunk: Buffer) => void,
 ): Promise<ProgramResult> {
   try {
-    return await runProgram(words, { environment, signal, input })
+    return await runProgram(words, { environment, signal, input, onStdout })
   } catch (error) {
     throw isStartError(error) ? programMissing(words[0] ?? '', error) : error
   }

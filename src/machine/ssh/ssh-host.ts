@@ -30,6 +30,11 @@ interface LoginOptions {
   readonly isBatch?: boolean
 }
 
+interface RunOptions {
+  readonly input?: string | Readable
+  readonly onStdout?: (chunk: Buffer) => void
+}
+
 interface Login {
   readonly user: string
   /** The user is not root, so commands run through sudo. */
@@ -76,8 +81,8 @@ export class SshHost implements AsyncDisposable {
   }
 
   /** Runs a POSIX shell script as root, with `set -e`; returns its output. @throws ShoalError `ssh-command-failed` */
-  async run(script: string, { input }: { readonly input?: string | Readable } = {}): Promise<string> {
-    const { status, stdout, stderr } = await runTool(['ssh', ...this.#arguments(script)], this.#deps, input)
+  async run(script: string, { input, onStdout }: RunOptions = {}): Promise<string> {
+    const { status, stdout, stderr } = await runTool(['ssh', ...this.#arguments(script)], this.#deps, input, onStdout)
     if (status === 0) return stdout.trim()
     const lost = `the SSH connection was lost. Check that the host runs${stderr === '' ? '' : `\n${stderr}`}`
     const reason = status === SSH_FAILED ? lost : stderr || `exit status ${status}`

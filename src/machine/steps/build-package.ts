@@ -1,7 +1,7 @@
 /** Builds the Debian package on a server, for a CLI that was built from a git clone and has no release to download. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { dirname, join, sep } from 'node:path'
+import { basename, dirname, join, sep } from 'node:path'
 import { pipeline, type Readable } from 'node:stream'
 import { createGzip } from 'node:zlib'
 import { variable } from '../../client/environment.ts'
@@ -17,7 +17,7 @@ import type { HostFacts } from './host-facts.ts'
 import { TEXT as BUILD } from '../scripts/build-package.sh.js'
 import { TEXT as PACKAGE_MANAGER } from '../scripts/package-manager.sh.js'
 
-/** Disk space for the compiler, the source, and two unpacked copies of the package. */
+/** Disk space for the compiler, the source, and the unpacked package. */
 const BUILD_MIB = 1024
 /** `npm run install:cli` installs the package source with the command line. A checkout has a script that writes it. */
 const [INSTALLED_SOURCE, SOURCE_SCRIPT] = ['source', 'deploy/package/source.mjs']
@@ -26,9 +26,10 @@ export interface BuildRequest {
   readonly host: SshHost
   readonly facts: HostFacts
   /**
-   * The host's cluster. Packages are cached per cluster, so that one built on a test server never reaches production.
+   * Packages are cached per cluster, so that one built on a test server never reaches production. Without a cluster,
+   * they are cached for the host.
    */
-  readonly cluster: string | undefined
+  readonly clusterId: string | undefined
 }
 
 /** The folder that the command line is installed in, if it has what a build needs. */
@@ -47,12 +48,12 @@ export function findBuildRoot(): string | undefined {
  * @throws ShoalError `machine-problems`, `ssh-command-failed`
  */
 export async function buildPackage(
-  { host, facts: { architecture, freeMib }, cluster }: BuildRequest,
+  { host, facts: { architecture, freeMib, bootId }, clusterId }: BuildRequest,
   { root, work }: { readonly root: string; readonly work: string },
   deps: MachineDeps,
 ): Promise<string> {
   const source = await ensureSourceFolder(root, work, deps)
-  const file = join(cacheFolder(cluster ?? host.hostname, source, deps), packageName('apt', architecture))
+  const file = join(cacheFolder(source, deps), shortHash(clusterId ?? bootId), packageName('apt', architecture))
   if (existsSync(file)) return file
   if (freeMib < BUILD_MIB)
     throw machineProblem(
@@ -60,20 +61,42 @@ export async function buildPackage(
         'Make room in /usr and /var, or name a package with --package',
     )
   const downloads = join(work, architecture)
-  deps.report(host.hostname, 'package', `downloading Node.js for ${architecture} to this computer`)
+  const report = (text: string): void => deps.report(host.hostname, 'package', text)
+  report(`downloading Node.js for ${architecture} to this computer`)
   await runScript([join(source, 'deploy/package/download.mjs'), architecture, downloads], deps)
-  deps.report(host.hostname, 'package', 'building it on the server, which can take a few minutes')
+  report('uploading the sources')
   const script = withArguments(PACKAGE_MANAGER + BUILD, architecture)
-  const encoded = await host.run(script, { input: packFolders({ source, downloads }) })
+  const output = await host.run(script, { input: packFolders({ source, downloads }), onStdout: forEachLine(report) })
+  const encoded = output.slice(output.lastIndexOf('\n') + 1)
   mkdirSync(dirname(file), { recursive: true })
   await replaceFile(file, Buffer.from(encoded, 'base64'), { sync: true })
   return file
 }
 
+/** Moves a cached package to the cache of the cluster that its host has founded. */
+export function moveToCluster(file: string, clusterId: string): void {
+  const folder = join(file, '../..', shortHash(clusterId))
+  mkdirSync(folder, { recursive: true })
+  renameSync(file, join(folder, basename(file)))
+}
+
+/** Calls `onLine` for each line that has ended. The package is the last line, and has no line break. */
+function forEachLine(onLine: (line: string) => void): (chunk: Buffer) => void {
+  let rest = ''
+  return chunk => {
+    const [first = '', ...others] = chunk.toString().split('\n')
+    const lines = [rest + first, ...others]
+    rest = lines.pop() ?? ''
+    for (const line of lines) onLine(line)
+  }
+}
+
 async function ensureSourceFolder(root: string, work: string, deps: MachineDeps): Promise<string> {
   if (!existsSync(join(root, SOURCE_SCRIPT))) return join(root, INSTALLED_SOURCE)
   const source = join(work, 'source')
-  if (!existsSync(source)) await runScript([join(root, SOURCE_SCRIPT), source], deps)
+  if (existsSync(source)) return source
+  await runScript([join(root, 'deploy/setup/build.mjs')], deps)
+  await runScript([join(root, SOURCE_SCRIPT), source], deps)
   return source
 }
 
@@ -82,14 +105,15 @@ async function runScript(words: readonly string[], deps: MachineDeps): Promise<v
   if (status !== 0) throw machineProblem(`cannot prepare the package on this computer:\n${stdout}${stderr}`)
 }
 
-/**
- * The cache directory of built packages, named by a hash of `owner` (a cluster or host) and the source files. The
- * version is not enough, because builds with the same version can differ.
- */
-function cacheFolder(owner: string, source: string, { environment }: MachineDeps): string {
+/** The cache of the packages built from this source. The version is not enough, since builds of one version differ. */
+function cacheFolder(source: string, { environment }: MachineDeps): string {
   const digests = listFiles(source).map(name => `${sha256Hex(readFileSync(join(source, name)))} ${name}`)
   const cache = variable(environment, 'XDG_CACHE_HOME') ?? join(homedir(), '.cache')
-  return join(cache, 'shoal/packages', sha256Hex([owner, ...digests].join('\n')).slice(0, 16))
+  return join(cache, 'shoal/packages', shortHash(digests.join('\n')))
+}
+
+function shortHash(text: string): string {
+  return sha256Hex(text).slice(0, 16)
 }
 
 /** A gzipped archive with each folder under its name. */

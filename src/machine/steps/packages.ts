@@ -7,7 +7,7 @@ import { isStartError, runProgram } from '../../system/run-program.ts'
 import { machineProblem, type MachineDeps } from '../machine-deps.ts'
 import { isPackageFor, packageName, Release } from '../release/release.ts'
 import { runTool } from '../ssh/run-tool.ts'
-import { buildPackage, findBuildRoot, type BuildRequest } from './build-package.ts'
+import { buildPackage, findBuildRoot, moveToCluster, type BuildRequest } from './build-package.ts'
 import { TEXT as REPACK } from '../scripts/repack.sh.js'
 
 const QUERY_INSTALLED = ['dpkg-query', '-W', '-f=${db:Status-Status} ${Architecture} ${Version}', 'shoal']
@@ -17,6 +17,8 @@ export class Packages implements Disposable {
   readonly #files: readonly string[]
   readonly #deps: MachineDeps
   readonly #found = new Map<string, Promise<string | undefined>>()
+  /** Built by hosts that had no cluster. */
+  readonly #builtWithoutCluster: string[] = []
   #folder: string | undefined
 
   /**
@@ -45,6 +47,12 @@ export class Packages implements Disposable {
     if (root === undefined || (await this.#findOnce(architecture, family)) !== undefined) return
     const file = await buildPackage(request, { root, work: this.#tempFolder() }, this.#deps)
     this.#found.set(packageName(family, architecture), Promise.resolve(file))
+    if (request.clusterId === undefined) this.#builtWithoutCluster.push(file)
+  }
+
+  /** Keeps what the founders of a cluster have built for its later hosts. Call it after the last installation. */
+  keepForCluster(clusterId: string): void {
+    for (const file of this.#builtWithoutCluster.splice(0)) moveToCluster(file, clusterId)
   }
 
   /**

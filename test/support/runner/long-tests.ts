@@ -223,14 +223,14 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('upgrade', {
     covers: 'proto src/api manager/store manager/feature src/features/*',
-    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:300 team-access:25 log-search:30 pushed-images:30
+    tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
-      networks:60 http-ingress:65 working-cluster:180 volume-history:185 host-resources:60 rollouts:170
+      networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
       services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
-    tests: `setup:30 machine-origins:200 manual-quickstart:400
+    tests: `setup:30 machine-origins:200 manual-quickstart:400 server-build:300
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
