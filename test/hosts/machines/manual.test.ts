@@ -18,7 +18,7 @@ const DOCKER_MACHINE = 4
 const PACKAGE = `shoal_${VERSION}_amd64.deb`
 const WAIT_MS = 120_000
 /** Only dpkg's record is older. test/hosts/upgrade runs the earlier builds themselves. */
-const BACKDATE = "sed -i '/^Package: shoal$/,/^$/s/^Version: .*/Version: 0.3.0/' /var/lib/dpkg/status"
+const BACKDATE = "sed -i '/^Package: shoal$/,/^$/s/^Version: .*/Version: 0.4.0/' /var/lib/dpkg/status"
 const OFFER_UPDATE = String.raw`mkdir -p /srv/updates /tmp/deb/DEBIAN; cd /srv/updates
 printf '%s\n' Package:tzdata Version:9999 Architecture:all Maintainer:test Description:test >/tmp/deb/DEBIAN/control
 dpkg-deb -b /tmp/deb new.deb; dpkg-deb -f new.deb >Packages

@@ -11,7 +11,9 @@ export const STICKY_VOLUMES = '4bd95a0d'
 export const VERSION_0_2 = '5f61597f'
 /** Version 0.3.0, the first with closed cluster ports and Compose's meaning in `shoal up`. */
 export const VERSION_0_3 = 'df4591f9'
-export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2, VERSION_0_3]
+/** Version 0.4.0, the first whose daemons announce their restart. */
+export const VERSION_0_4 = 'e674c038'
+export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2, VERSION_0_3, VERSION_0_4]
 /** With npm's packages and a compiler on a busy machine. */
 const BUILD_TIMEOUT_MS = 900_000
 

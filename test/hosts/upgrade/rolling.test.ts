@@ -6,7 +6,7 @@ import { lengthenHeartbeat } from '../../../src/machine/upgrade-heartbeat.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { releasedBuild, RELEASES, startBuild } from './released-build.ts'
+import { releasedBuild, RELEASES, startBuild, VERSION_0_4 } from './released-build.ts'
 import { SteadyWriter } from './steady-writer.ts'
 
 // As packages ship it: without bundles, a daemon's start takes four times the processor time.
@@ -26,9 +26,9 @@ async function untilReady(lab: Lab, asked: number): Promise<void> {
 const leader = async (lab: Lab): Promise<number> =>
   Number(/^h(\d) Leader/m.exec(await lab.ok(1, 'node', 'ls', '--format', '{{.Hostname}} {{.ManagerStatus}}'))?.[1])
 
-test('a rolling upgrade of three managers loses none of 20 writes a second, and restarts no task', async t => {
-  for (const commit of RELEASES) await t.test(`from ${commit}`, each => upgrade(commit, each))
-})
+for (const commit of RELEASES)
+  test(`a rolling upgrade of three managers from ${commit} loses none of 20 writes a second, and restarts no task`, t =>
+    upgrade(commit, t))
 
 async function upgrade(commit: string, t: TestContext): Promise<void> {
   const released = await releasedBuild(commit)
@@ -40,11 +40,12 @@ async function upgrade(commit: string, t: TestContext): Promise<void> {
   await untilReady(lab, 1)
   const tasks = async (): Promise<string> => lab.ok(1, 'service', 'ps', '-q', '--no-trunc', 'web')
   const before = await tasks()
-  // As `shoal machine upgrade` does, since released daemons do not announce their restart.
-  await lengthenHeartbeat(new ApiClient({ kind: 'unix', path: lab.socket(1) }), {
-    clock: new SystemClock(),
-    signal: t.signal,
-  })
+  // As `shoal machine upgrade` does, since daemons before 0.4.0 do not announce their restart.
+  if (RELEASES.indexOf(commit) < RELEASES.indexOf(VERSION_0_4))
+    await lengthenHeartbeat(new ApiClient({ kind: 'unix', path: lab.socket(1) }), {
+      clock: new SystemClock(),
+      signal: t.signal,
+    })
   const first = await leader(lab)
   using writer = new SteadyWriter(
     HOSTS.map(host => lab.socket(host)),
