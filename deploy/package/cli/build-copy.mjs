@@ -13,15 +13,13 @@ const TOOLS = ['@jridgewell/sourcemap-codec', 'esbuild']
 /** Keeps the memory of esbuild, a Go program, low without collecting garbage early. */
 const ENVIRONMENT = { ...process.env, GOMEMLIMIT: '350MiB', GOGC: 'off' }
 
-/**
- * The lock file with the address of each package, which npm maps to the configured registry. Without them, npm
- * downloads every package's list of versions.
- */
+/** The lock file with the address of each package. Without them, npm downloads every package's list of versions. */
 function lockWithAddresses() {
+  const registry = (process.env.npm_config_registry ?? npm(['config', 'get', 'registry'], CAPTURE)).replace(/\/$/, '')
   const lock = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'))
   for (const [path, entry] of Object.entries(lock.packages)) {
     const { name = path.split('node_modules/').at(-1), version, integrity } = entry
-    if (integrity) entry.resolved ??= `https://registry.npmjs.org/${name}/-/${basename(name)}-${version}.tgz`
+    if (integrity) entry.resolved ??= `${registry}/${name}/-/${basename(name)}-${version}.tgz`
   }
   return lock
 }
