@@ -1,7 +1,7 @@
 import type { TroublesJson } from '../api/engine/trouble-json.ts'
 import { versionNeeded } from '../api/swarm/capability.ts'
 import { ShoalError } from '../base/errors.ts'
-import type { ApiClient } from './api-client.ts'
+import { isUnknownRoute, type ApiClient } from './api-client.ts'
 
 /**
  * Fetches the entries of `shoal status`.
@@ -9,7 +9,7 @@ import type { ApiClient } from './api-client.ts'
  */
 export async function readTroubles(api: ApiClient): Promise<TroublesJson> {
   return api.get('/shoal/troubles').catch((error: unknown) => {
-    if (!(error instanceof ShoalError) || error.kind !== 'not-found') throw error
+    if (!isUnknownRoute(error)) throw error
     const message = `this daemon has no list of troubles: it needs ${versionNeeded('resources')}`
     throw new ShoalError('not-implemented', 'not-supported', message)
   })

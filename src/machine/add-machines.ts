@@ -1,4 +1,5 @@
 import type { SwarmInfo } from '../api/engine/engine-json.ts'
+import { ShoalError } from '../base/errors.ts'
 import { VERSION } from '../base/version.ts'
 import { nameOfNode } from './cluster.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
@@ -11,7 +12,9 @@ import { checkClock, correctClock } from './steps/clock.ts'
 import { awaitPrivateAddress, chooseAddresses, isInSubnet } from './steps/cluster-address.ts'
 import { applySettings, installPackage, startDaemon, type DaemonSettings } from './steps/install.ts'
 import { findCluster, type TargetCluster } from './steps/find-cluster.ts'
+import { keptClusterRisk } from './steps/findings.ts'
 import {
+  dockerProblems,
   fitProblems,
   nameProblems,
   outdatedProgramWarnings,
@@ -21,6 +24,7 @@ import {
 import { readFacts } from './steps/host-facts.ts'
 import { settledMembership, type Role } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
+import { surveyHost } from './steps/survey.ts'
 import { Consent, surveyMachines } from './survey-machines.ts'
 
 const NO_MANAGER = 'there is no cluster yet, so one of the hosts must be a manager: leave out --worker'
@@ -74,10 +78,13 @@ export async function addMachines(
   await using logins = new Logins(deps)
   using defaultPackages = new Packages(options.packageFiles ?? [], deps)
   const { packages = defaultPackages } = options
-  const inspected = await onAll(machines, async machine =>
+  const consent = new Consent(options.confirm, deps)
+  const examined = await onAll(machines, async machine =>
     withPrivateAddress(await examine(machine, options, deps), options, deps),
   )
-  throwIfProblems(nameProblems(inspected))
+  throwIfProblems(nameProblems(examined))
+  const inspected = await reinstallKeptClusters(examined, { packages, consent }, options, deps)
+  if (inspected === undefined) return undefined
   const cluster =
     options.isAlone === true ? undefined : await findCluster(inspected, options.clusterName, { ...deps, known, logins })
   throwIfProblems(inspected.flatMap(each => nameConflicts(each, cluster, known)))
@@ -86,8 +93,13 @@ export async function addMachines(
   for (const { facts } of withoutShoal) await packages.check(facts.architecture, facts.family)
   reportOtherVersions(inspected, cluster, deps)
   const newcomers = inspected.filter(({ membership }) => membership === undefined)
-  const { surveys, addressPools, risks } = await surveyMachines(newcomers, { cluster, joiners }, options, deps)
-  const consent = new Consent(options.confirm, deps)
+  const { surveys, addressPools, risks, problems } = await surveyMachines(
+    newcomers,
+    { cluster, joiners },
+    options,
+    deps,
+  )
+  throwIfProblems([...problems, ...(options.besideDocker === true ? [] : inspected.flatMap(dockerProblems))])
   await consent.require(risks)
   if (options.isCheck === true) return undefined
 
@@ -95,7 +107,8 @@ export async function addMachines(
   await onAll(inspected, async ({ host, isClockOff }) => (isClockOff ? correctClock(host, deps) : undefined))
   const clusterId = cluster?.existing?.swarm.ID
   for (const { host, facts } of withoutShoal) await packages.buildIfMissing({ host, facts, clusterId })
-  await onAll(inspected, async each => install(each, packages, options, deps))
+  await onAll(inspected, async each => install(each, packages, deps))
+  await configure(inspected, options.daemonSettings ?? {}, deps)
   if (cluster !== undefined)
     await formCluster(joiners, cluster, { ...options, addressPools }, { ...deps, known, logins, surveys, consent })
   else
@@ -136,13 +149,40 @@ async function examine(machine: NewMachine, options: AddOptions, deps: MachineDe
   const facts = await readFacts(host)
   const [name, ssh] = [host.hostname, describeTarget(host.target)]
   deps.report(name, 'reach', `${ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
-  throwIfProblems(fitProblems({ name, ssh, facts }, options.besideDocker === true))
+  throwIfProblems(fitProblems({ name, ssh, facts }))
   const clockNote = await checkClock(host, deps)
   for (const note of [clockNote || 'ok', ...facts.notes]) deps.report(name, 'fit', note)
   const inspected = { ...machine, name, ssh, facts, isClockOff: clockNote !== '' }
   if (facts.shoalVersion === '') return { ...inspected, membership: undefined }
   if (options.isCheck !== true) await startDaemon(host, deps)
   return { ...inspected, membership: await settledMembership(host, deps) }
+}
+
+/**
+ * Installs Shoal on hosts that have kept a cluster's state without it, since only its daemon can say which cluster that
+ * is. They are members from then on.
+ * @returns all hosts as they are afterwards; undefined if a check must end here
+ */
+async function reinstallKeptClusters(
+  all: readonly InspectedMachine[],
+  { packages, consent }: { readonly packages: Packages; readonly consent: Consent },
+  options: AddOptions,
+  deps: MachineDeps,
+): Promise<readonly InspectedMachine[] | undefined> {
+  const kept = all.filter(({ facts }) => facts.shoalVersion === '' && facts.clusterData !== undefined)
+  if (kept.length === 0) return all
+  if (options.besideDocker !== true) throwIfProblems(kept.flatMap(dockerProblems))
+  await consent.require(
+    await onAll(kept, async ({ host, name, facts }) => ({
+      name,
+      text: keptClusterRisk(facts.clusterData ?? '', await surveyHost(host, facts, deps)),
+    })),
+  )
+  if (options.isCheck === true) return undefined
+  options.onBegin?.()
+  for (const { host, facts } of kept) await packages.buildIfMissing({ host, facts, clusterId: undefined })
+  await onAll(kept, async each => install(each, packages, deps))
+  return onAll(all, async each => (kept.includes(each) ? examine(each, options, deps) : each))
 }
 
 async function withPrivateAddress(
@@ -180,7 +220,7 @@ function nameConflicts(
   if (node !== undefined && membership === undefined)
     return [
       nameConflictMessage(ssh, name, `the node at ${node.Status?.Addr ?? ''}`) +
-        `; or remove a lost node: shoal machine rm -f ${name}`,
+        (node.Status?.State === 'ready' ? '' : `; or remove that lost node: shoal machine rm -f ${name}`),
     ]
   const other = known.find(name)
   const isDifferentMachine = other !== undefined && other.SSH !== ssh && other.NodeID !== (membership?.NodeID ?? '')
@@ -230,12 +270,7 @@ function originOf({ host, name, ssh, facts, origin }: InspectedMachine, known: K
   }
 }
 
-async function install(
-  { host, name, facts }: InspectedMachine,
-  packages: Packages,
-  { daemonSettings = {} }: AddOptions,
-  deps: MachineDeps,
-): Promise<void> {
+async function install({ host, name, facts }: InspectedMachine, packages: Packages, deps: MachineDeps): Promise<void> {
   const { clock, report } = deps
   if (facts.shoalVersion === '') {
     const beganMs = clock.monotonicMs()
@@ -246,6 +281,21 @@ async function install(
     const hint = facts.shoalVersion === VERSION ? '' : `; "shoal machine upgrade" installs ${VERSION}`
     report(name, 'install', `${facts.shoalVersion} is there${hint}`)
   }
-  if (await applySettings(host, daemonSettings)) report(name, 'install', 'daemon.json changed')
   for (const warning of await outdatedProgramWarnings(host)) report(name, 'install', warning)
+}
+
+/** @throws ShoalError `bad-daemon-config` if a daemon refuses the settings, so that the same command cannot succeed */
+async function configure(
+  hosts: readonly InspectedMachine[],
+  settings: DaemonSettings,
+  deps: MachineDeps,
+): Promise<void> {
+  const refusals = await onAll(hosts, async ({ host, name }) => {
+    const { isChanged, refusal } = await applySettings(host, settings)
+    if (isChanged) deps.report(name, 'install', 'daemon.json changed')
+    return refusal === undefined ? [] : [`${name}: ${refusal}`]
+  })
+  if (refusals.flat().length === 0) return
+  const message = [...refusals.flat(), 'Shoal is installed. To go on, correct the --engine flags of the command']
+  throw new ShoalError('invalid-argument', 'bad-daemon-config', message.join('\n'))
 }

@@ -1,7 +1,7 @@
 /** What `machine add` looks at, reports and asks before its first change. */
 import { DEFAULT_POOL, freeAddressPool } from '../base/address-pool.ts'
 import type { FormOptions, Joiner } from './form-cluster.ts'
-import { onAll, throwIfProblems, type MachineDeps } from './machine-deps.ts'
+import { onAll, type MachineDeps } from './machine-deps.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { planEncryption, type Participant } from './steps/encryption.ts'
 import type { TargetCluster } from './steps/find-cluster.ts'
@@ -10,6 +10,11 @@ import { readFacts, type HostFacts } from './steps/host-facts.ts'
 import { rolesOf } from './steps/join.ts'
 import { portsOfCluster } from './steps/open-ports.ts'
 import { planPackages, surveyHost, type Survey } from './steps/survey.ts'
+
+const UNTESTED_FIREWALLS: Finding = {
+  kind: 'note',
+  text: 'firewalls between the hosts are tested after the installation',
+}
 
 export interface Risk {
   /** A machine or the cluster. */
@@ -44,13 +49,13 @@ export interface SurveyResult {
   readonly surveys: ReadonlyMap<string, Survey>
   readonly addressPools: readonly string[]
   readonly risks: readonly Risk[]
+  readonly problems: readonly string[]
 }
 
 /**
  * Reports what the installation and the cluster would do to each host, and chooses the address pool of a new cluster.
  * @param newcomers the hosts that are in no cluster
  * @param joiners empty with `--alone`
- * @throws ShoalError `machine-problems`
  */
 export async function surveyMachines(
   newcomers: readonly { readonly host: SshHost; readonly facts: HostFacts }[],
@@ -79,11 +84,11 @@ export async function surveyMachines(
     findings.push(...own.map(finding => ({ name: cluster.name, ...finding })))
   }
   for (const { name, kind, text } of findings) if (kind === 'note') deps.report(name, 'survey', text)
-  throwIfProblems(findings.flatMap(({ name, kind, text }) => (kind === 'problem' ? `${name}: ${text}` : [])))
   return {
     surveys,
     addressPools: destination?.addressPools ?? [],
     risks: findings.filter(({ kind }) => kind === 'risk'),
+    problems: findings.flatMap(({ name, kind, text }) => (kind === 'problem' ? `${name}: ${text}` : [])),
   }
 }
 
@@ -129,6 +134,7 @@ function clusterFindings(
   const reason = pool === DEFAULT_POOL ? '' : `, since its hosts use other parts of ${DEFAULT_POOL}`
   return [
     ...(isChosen ? [{ kind: 'note', text: `address pool ${pool}${reason}` } as const] : []),
+    ...(participants.length > 1 || (cluster.existing?.nodes.length ?? 0) > 1 ? [UNTESTED_FIREWALLS] : []),
     ...planEncryption(participants, cluster).risks.map(text => ({ kind: 'risk', text }) as const),
   ]
 }

@@ -9,13 +9,14 @@ import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { adaptProject, type Project, type ProjectOptions } from '../../compose/project/adapt-project.ts'
+import { dataVolumeKeys } from '../../compose/project/data-folders.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
 import { withStoredFolders, type ShippedFolder, type StoredFolder } from '../../compose/project/ship-mounts.ts'
 import { imageKey } from '../../features/pushed-images/cli/build-order.ts'
 import { storeArchiveAsImage } from '../../features/pushed-images/cli/store-archive.ts'
 import { createSha256 } from '../../system/sha256.ts'
 import { packTar } from '../../system/tar.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import { printWarnings, sopsFilesOf } from './load-for-command.ts'
 import { stackServices } from './stack-services.ts'
 
@@ -75,7 +76,27 @@ export async function readProject(
   }
   const project = await sops.run(() => adaptProject(model, options))
   printWarnings(context, project.warnings)
+  if (localNode !== undefined && usesStackSemantics !== true) await warnOfUnusedVolumes(context, stack, model, folder)
   return project
+}
+
+/** A data folder that is bound here may have become a volume before, when another computer deployed it. */
+async function warnOfUnusedVolumes(
+  context: CliContext,
+  stack: string,
+  model: StackModel,
+  folder: string,
+): Promise<void> {
+  const keys = dataVolumeKeys(model, { folder, root: folder })
+  if (keys.size === 0) return
+  const { Volumes } = await context.api().get('/volumes')
+  for (const [path, key] of keys)
+    if (Volumes?.some(({ Name }) => Name === `${stack}_${key}`))
+      printError(
+        context,
+        `Warning: the data of ${path} from an earlier deployment is in the volume ${stack}_${key}, which this bind ` +
+          'mount does not use. To use it, run shoal up from another computer',
+      )
 }
 
 /**

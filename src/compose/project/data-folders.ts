@@ -64,7 +64,7 @@ export function withBoundFolders(model: StackModel, layout: ProjectLayout, fault
     reporterAt(model, faults, ['services', use.name, 'volumes', use.at]).warn(
       [],
       `${use.mount.relative?.path} stays a bind mount${node === undefined ? '' : ` on node ${node}`}, since the stack ` +
-        'writes to it. To copy it into a volume, run shoal compose down first',
+        'writes to it. To copy it into a volume, run shoal compose down and shoal up here',
     )
     return { source: use.source, node }
   })
@@ -126,6 +126,12 @@ export function withDataVolumes(
       : { ...service, volumes: service.volumes.map(mount => asVolume(mount, folders)) },
   )
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
+}
+
+/** The volume that each data folder would get: its key, by the folder's path as written. */
+export function dataVolumeKeys(model: StackModel, layout: ProjectLayout): ReadonlyMap<string, string> {
+  const uses = outermostData(relativeMountsOf(model), layout)
+  return new Map(uses.map(({ mount }) => [mount.relative?.path ?? '', volumeKeyOf(mount, layout.folder)]))
 }
 
 /** Skips global services, which would get a separate volume on each node. */

@@ -5,6 +5,7 @@ import type { Network, Node, StoreObject } from '../../api/generated/objects.ts'
 import { diskStateOf } from '../../api/swarm/node-disk.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { RpcClient } from '../../base/rpc.ts'
+import { hostOf } from '../../node/address-parts.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 
 type SwarmInfo = NonNullable<SystemInfo['Swarm']>
@@ -29,10 +30,9 @@ export interface WholeSwarmInfo {
 /** Swarm information that needs no manager. */
 export function localSwarmInfo(swarm: SwarmNode): SwarmInfo {
   const state = swarm.state
-  const host = swarm.advertiseAddress.replace(/:\d+$/, '')
   return {
     NodeID: state?.nodeId ?? '',
-    NodeAddr: host,
+    NodeAddr: hostOf(swarm.advertiseAddress),
     LocalNodeState: swarm.localState,
     ControlAvailable: state?.role === 'manager',
     Error: swarm.error,

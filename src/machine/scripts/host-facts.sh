@@ -8,6 +8,8 @@ if command -v ip >/dev/null; then
   ip -o address show scope global | awk '$2 !~ /^(docker|br-|shoal|sh[bv])/ && !/ (temporary|deprecated) / {
     sub("/.*", "", $4); print "address=" $4 }'
 else for address in $(hostname -I 2>/dev/null); do echo "address=$address"; done; fi
+root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/shoal/daemon.json 2>/dev/null || true)
+[ ! -e "${root:-/var/lib/shoal}/swarm/state.json" ] || echo "cluster=${root:-/var/lib/shoal}"
 # Docker's snap has no command dockerd, and a unit with another name.
 snap=snap.docker.dockerd.service
 if command -v dockerd >/dev/null || [ -e /etc/systemd/system/$snap ]; then

@@ -175,10 +175,11 @@ function readGreeting(output: string, name: string): Login {
     )
   if (rootAccess === 'no-sudo')
     throw machineProblem(`${name}: ${user} is not root, and sudo is not installed. Log in as root, or install sudo`)
+  // The last matching rule counts, so the file's name sorts after the others.
   if (rootAccess === 'password')
     throw machineProblem(
       `${name}: sudo asks ${user} for a password. Log in as root, or allow it there: ` +
-        `echo '${user} ALL=(ALL) NOPASSWD: ALL' | sudo tee /etc/sudoers.d/shoal`,
+        `echo '${user} ALL=(ALL) NOPASSWD: ALL' | sudo tee /etc/sudoers.d/zz-shoal`,
     )
   return { user, hasSudo: rootAccess === 'sudo', hostname, sshAddress }
 }
@@ -194,7 +195,11 @@ const REMEDIES: readonly (readonly [RegExp, (target: SshTarget, login: string) =
       `console and remove the old key: ssh-keygen -R '${port === undefined ? host : `[${host}]:${port}`}'`,
   ],
   [/Host key verification failed/, (_, login) => `its host key is unknown. Check and accept it once: ssh ${login}`],
-  [/UNPROTECTED PRIVATE KEY/, () => 'ssh ignores a key file that others may read. Protect it: chmod 600 FILE'],
+  [
+    /UNPROTECTED PRIVATE KEY/,
+    ({ keyFile = 'FILE' }) =>
+      `ssh ignores a key file that others may read. Protect it: chmod 600 ${shellQuote(keyFile)}`,
+  ],
   [
     /Permission denied|Too many authentication failures/,
     (_, login) => `the login was refused. Check the user, and ${keyRemedy(login)}`,
@@ -236,7 +241,10 @@ function turnedAwayError(target: SshTarget, output: string): ShoalError {
 /** Explains a failed login. @param stderr the error output of ssh, whose last lines are quoted */
 function loginError(target: SshTarget, stderr: string): ShoalError {
   const login = loginWords(target)
+  // ssh takes a public key too, but only to choose among the keys of an agent.
+  const hasPublicKey = target.keyFile?.endsWith('.pub') === true && stderr.includes('Permission denied')
   const remedy =
+    (hasPublicKey ? 'the login was refused. -i names a public key: give it the file without .pub' : undefined) ??
     REMEDIES.find(([pattern]) => pattern.test(stderr))?.[1](target, login) ??
     `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`
   const message = `${describeTarget(target)}: ${remedy}${quoteLastLines('ssh', stderr)}`

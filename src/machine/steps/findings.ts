@@ -76,6 +76,16 @@ export function portFindings(survey: Survey, destination: Destination, isManager
   return findings.length > 0 ? findings : [note('nothing listens on the ports that Shoal will want')]
 }
 
+/** Only a daemon can read which ports the kept cluster publishes, and by then it has taken them. */
+export function keptClusterRisk(folder: string, { listeners = [] }: Survey): string {
+  const programs = new Set(listeners.map(({ program, first, protocol }) => `${program} on ${first}/${protocol}`))
+  const others = programs.size === 0 ? '' : ` (${[...programs].join(', ')})`
+  return (
+    `${folder} has the cluster of an earlier installation. Its services will run again, and take their ports even ` +
+    `from the programs that listen now${others}. To start afresh, move that folder away`
+  )
+}
+
 function listensOn({ protocol, first, last }: Listener, port: Port): boolean {
   const number = Number.parseInt(port)
   return port.endsWith(protocol) && first <= number && number <= last

@@ -13,8 +13,8 @@ export interface InspectedHost {
 }
 
 /** Why Shoal cannot be set up on a host, each with its remedy. */
-export function fitProblems({ name, facts }: InspectedHost, besideDocker: boolean): readonly string[] {
-  const { family, freeMib, shoalVersion, dockerContainers } = facts
+export function fitProblems({ name, facts }: InspectedHost): readonly string[] {
+  const { family, freeMib, shoalVersion } = facts
   const isInstalled = shoalVersion !== ''
   const problems = [...facts.problems]
   if (!isInstalled && freeMib < INSTALL_MIB)
@@ -22,12 +22,16 @@ export function fitProblems({ name, facts }: InspectedHost, besideDocker: boolea
       `its disk is full: ${freeMib} MiB are free, and the installation needs ${INSTALL_MIB}. ` +
         `Make room in /usr and /var (df -h; ${family === 'dnf' ? 'dnf clean all' : 'apt-get clean'})`,
     )
-  if (!isInstalled && !besideDocker && dockerContainers > 0)
-    problems.push(
-      `its dockerd has ${dockerContainers} container(s). Add --beside-docker to run both engines, or move a Docker ` +
-        'Swarm over with "shoal swarm adopt"',
-    )
   return problems.map(problem => `${name}: ${problem}`)
+}
+
+/** Why a host needs `--beside-docker`. */
+export function dockerProblems({ name, facts: { shoalVersion, dockerContainers } }: InspectedHost): readonly string[] {
+  if (shoalVersion !== '' || dockerContainers === 0) return []
+  return [
+    `${name}: its dockerd has ${dockerContainers} container(s). Add --beside-docker to run both engines, or move a ` +
+      'Docker Swarm over with "shoal swarm adopt"',
+  ]
 }
 
 /** The daemon's warnings about outdated programs on the host. They do not prevent the setup. */

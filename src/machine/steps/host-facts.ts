@@ -23,6 +23,8 @@ export interface HostFacts {
   readonly addresses: readonly string[]
   /** The version of the Shoal package; empty if it is missing or only partly installed. */
   readonly shoalVersion: string
+  /** The data root, if it has the state of a cluster. It outlives the package. */
+  readonly clusterData?: string | undefined
   readonly hasDockerd: boolean
   /** The number of dockerd's containers, if dockerd is running. */
   readonly dockerContainers: number
@@ -47,6 +49,7 @@ export async function readFacts(host: Pick<SshHost, 'run'>): Promise<HostFacts> 
     freeMib: Math.floor(Math.min(...all('free').map(Number)) / 1024),
     addresses: all('address'),
     shoalVersion: one('shoal'),
+    clusterData: all('cluster')[0],
     hasDockerd: one('dockerd') !== '',
     dockerContainers: Number(one('containers')),
   }

@@ -24,7 +24,7 @@ export function installScript(family: Family, bytes: number): string {
 /** @returns the package's version, and whether the installation changed the host's files */
 export async function installPackage(
   host: SshHost,
-  { architecture, family = 'apt' }: HostFacts,
+  { architecture, family = 'apt', shoalVersion }: HostFacts,
   packages: Packages,
   deps: MachineDeps,
 ): Promise<{ readonly version: string; readonly isChanged: boolean }> {
@@ -32,6 +32,7 @@ export async function installPackage(
   deps.report(host.hostname, 'package', file)
   if (family === 'apt' && (await host.run(APT_IS_LOCKED)) === 'yes')
     deps.report(host.hostname, 'install', 'waiting for another apt to finish')
+  else if (shoalVersion === '') deps.report(host.hostname, 'install', `uploading the package, and running ${family}`)
   const output = await host.run(installScript(family, statSync(file).size), { input: createReadStream(file) })
   const [outcome, version = ''] = output.split(' ')
   return { version, isChanged: outcome === 'installed' }
@@ -62,10 +63,13 @@ export function mergeSettings(present: DaemonSettings, wanted: DaemonSettings): 
 
 /**
  * Adds settings to the host's daemon.json and restarts the daemon, if they are new and valid.
- * @returns whether they were new
+ * @returns whether the file has changed, and the daemon's reason if it refuses the settings
  */
-export async function applySettings(host: SshHost, wanted: DaemonSettings): Promise<boolean> {
-  if (Object.keys(wanted).length === 0) return false
+export async function applySettings(
+  host: SshHost,
+  wanted: DaemonSettings,
+): Promise<{ readonly isChanged: boolean; readonly refusal?: string }> {
+  if (Object.keys(wanted).length === 0) return { isChanged: false }
   const text = await host.run(`[ ! -e ${SETTINGS_FILE} ] || cat ${SETTINGS_FILE}`)
   let present: DaemonSettings
   try {
@@ -74,7 +78,8 @@ export async function applySettings(host: SshHost, wanted: DaemonSettings): Prom
     throw machineProblem(`${host.hostname}: ${SETTINGS_FILE} is not plain JSON (${messageOf(error)}). Edit it by hand`)
   }
   const merged = mergeSettings(present, wanted)
-  if (isDeepStrictEqual(merged, present)) return false
-  await host.run(withArguments(REPLACE_SETTINGS, SETTINGS_FILE), { input: `${JSON.stringify(merged, undefined, 2)}\n` })
-  return true
+  if (isDeepStrictEqual(merged, present)) return { isChanged: false }
+  const input = `${JSON.stringify(merged, undefined, 2)}\n`
+  const refusal = await host.run(withArguments(REPLACE_SETTINGS, SETTINGS_FILE), { input })
+  return refusal === '' ? { isChanged: true } : { isChanged: false, refusal }
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { readTime } from './clock.ts'
 import { chooseAddresses, isPrivate, type HostAddresses } from './cluster-address.ts'
 import { mergeSettings } from './install.ts'
-import { fitProblems, nameProblems, type InspectedHost } from './fit.ts'
+import { dockerProblems, fitProblems, nameProblems, type InspectedHost } from './fit.ts'
 import type { HostFacts } from './host-facts.ts'
 import { assignRoles } from './join.ts'
 
@@ -51,10 +51,11 @@ test('hosts become managers until the cluster has three', () => {
 
 test('a full disk and a busy dockerd count only before the installation', () => {
   const facts = { freeMib: 20, dockerContainers: 2 }
-  assert.equal(fitProblems(seen('a', facts), false).length, 2)
-  assert.equal(fitProblems(seen('a', facts), true).length, 1)
-  assert.deepEqual(fitProblems(seen('a', { ...facts, shoalVersion: '0.1.0' }), false), [])
-  assert.match(fitProblems(seen('a', { ...facts, family: 'dnf' }), true).join(), /^a: its disk .*dnf clean all/)
+  for (const problemsOf of [fitProblems, dockerProblems]) {
+    assert.equal(problemsOf(seen('a', facts)).length, 1)
+    assert.deepEqual(problemsOf(seen('a', { ...facts, shoalVersion: '0.1.0' })), [])
+  }
+  assert.match(fitProblems(seen('a', { ...facts, family: 'dnf' })).join(), /^a: its disk .*dnf clean all/)
 })
 
 test("a host's time is read to the millisecond, or to the second if its date prints no nanoseconds", () => {

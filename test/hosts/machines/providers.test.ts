@@ -81,6 +81,7 @@ test('a missing or unprotected key file is named', options, async () => {
   chmodSync(key, 0o644)
   assert.match(await refusal('-i', key, login('admin', 1)), /chmod 600/)
   chmodSync(key, 0o600)
+  assert.match(await refusal('-i', `${key}.pub`, login('admin', 1)), /give it the file without \.pub/)
 })
 
 test('--check prints the survey that the installation then follows, and changes nothing', options, async t => {
@@ -113,6 +114,20 @@ test('the key file serves later commands, and a task reaches a database in the p
   const colleague = new SshUser(machines, 'colleague')
   await colleague.ok('machine', 'attach', '-i', key, login('admin', 1))
   assert.match(await colleague.ok('--context', 'swarm', 'service', 'ls'), /app_web/)
+})
+
+test('a mistyped setting is not met with the advice to run the same command again', options, async () => {
+  const said = await refusal('--engine-opt', 'ipv=true', 'm1')
+  assert.match(said, /configuration option: ipv\n.*correct the --engine flags/)
+  assert.doesNotMatch(said, RUN_AGAIN)
+})
+
+test('after a purge, the kept cluster comes back, but not unasked', options, async () => {
+  await machines.sh(1, 'apt-get -y purge shoal </dev/null')
+  assert.match(await refusal('m1'), /^m1 +risk +\/var\/lib\/shoal has the cluster of an earlier .*sshd on 22\/tcp/m)
+  assert.equal(await machines.sh(1, 'command -v shoal || true'), '')
+  assert.match(await user.ok(...add, '--yes', 'm1'), /^m1 +join +manager already$/m)
+  assert.match(await user.ok('--context', 'swarm', 'service', 'ls'), /app_web/)
 })
 
 test('a second server of the same name gets a remedy that works', options, async () => {
@@ -184,6 +199,7 @@ test('on a server with IPv6 only, the named settings let builds and tasks out', 
   const said = await user.ok(...add, '--check', 'root@2001:db8:1::1')
   const [, flag = said, setting] = /no route for IPv4.* add (--\S+ \S+), and set "(.*?)"/.exec(said) ?? []
   await user.ok(...add, ...flag.split(' '), 'root@2001:db8:1::1')
+  assert.equal(await ssh('shoal info -f {{.Swarm.NodeAddr}}'), '2001:db8:1::1')
   await ssh('shoal import /tmp/busybox.tar busybox')
   const fetch = 'wget -qO- http://[2001:db8:2::1]:8000/'
   const compose = `services: {web: {build: ., init: true, command: httpd -f}}\nnetworks: {default: {${setting}}}`

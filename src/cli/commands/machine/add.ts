@@ -82,7 +82,7 @@ export const MACHINE_ADD = command({
       if (hasCode(error, 'not-confirmed') && billed === '') throw error
       if (!hasBegun) throw hasCode(error, 'machine-problems') ? machineProblem(`\n${messageOf(error)}`) : error
       if (!hasCode(error, 'machine-problems', 'ssh-command-failed') && billed === '') throw error
-      const again = hasCode(error, 'not-confirmed')
+      const again = hasCode(error, 'not-confirmed', 'bad-daemon-config')
         ? ''
         : 'Then run the same command again: it goes on where it stopped.\n'
       throw machineProblem(`\n${messageOf(error)}\n\n${again}${billed}`.trimEnd())

@@ -48,3 +48,15 @@ test('no commit is lost by the next deployment, by one that fails, or by the mov
   assert.equal(await mountType(), 'volume')
   await assertNothingLost()
 })
+
+test('up on the only node names the volume that a folder had become', async () => {
+  await using alone = await Lab.up('shoalbound1', 1)
+  await alone.form(1, 1)
+  const project = new LabProject(alone, 'notes')
+  project.save({ services: { app: { ...SLEEPER, volumes: ['./data:/data'], deploy: FAST } } })
+  await project.run('up -q')
+  await project.run('compose down')
+  const script = `cd "$0" && mkdir -p data && exec "$1" -H "unix://$2" up -q`
+  const { stderr } = await alone.lab('exec', '1', 'sh', '-c', script, project.folder, project.program, alone.socket(1))
+  assert.match(stderr, /the data of \.\/data from an earlier deployment is in the volume notes_data-/)
+})
