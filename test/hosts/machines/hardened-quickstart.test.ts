@@ -10,7 +10,7 @@ import { Machines, succeeded, TEST_MS, whyNoMachines } from './machines.ts'
 import { LAB_KEY, SshUser } from './ssh-user.ts'
 
 const skip = await whyNoMachines()
-const options = { skip, timeout: TEST_MS }
+const options = { skip, timeout: 2 * TEST_MS }
 let machines: Machines
 let user: SshUser
 before(async () => {

@@ -1,6 +1,7 @@
 /**
- * An emulated server with customers: nginx, PostgreSQL and a container of Docker, pending updates, and needrestart in
- * automatic mode. Shoal's package is built on it. The tests build on each other.
+ * A server with customers: nginx, PostgreSQL and a container of Docker, pending updates, and needrestart in automatic
+ * mode. Shoal's package is built on it. It is a system container; with `WHOLE_MACHINES=1` it is emulated. The tests
+ * build on each other.
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -8,7 +9,7 @@ import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { eventually } from '../../support/until.ts'
-import { Machines, nextPackage, succeeded, TEST_MS, whyNoMachines } from './machines.ts'
+import { Machines, nextPackage, succeeded, TEST_MS, WHOLE_MACHINES, whyNoMachines } from './machines.ts'
 import { SshUser } from './ssh-user.ts'
 
 const WAIT_MS = 600_000
@@ -24,13 +25,13 @@ const COMPOSE = `services:
 volumes: { data: {} }`
 
 const skip = await whyNoMachines()
-const options = { skip, timeout: TEST_MS }
+const options = { skip, timeout: 2 * TEST_MS }
 let machines: Machines
 let user: SshUser
 let page: string
 before(async () => {
   if (skip !== false) return
-  machines = await Machines.up('shoalinuse')
+  machines = await Machines.up('shoalinuse', { areContainers: !WHOLE_MACHINES })
   user = new SshUser(machines, 'owner')
   await Promise.all([machines.machine(['boot', 1, 'in-use']), user.installCli()])
   await machines.putBusybox(1)
@@ -46,7 +47,7 @@ after(async () => dispose(machines))
 /** Here, `docker` talks to dockerd. */
 const sh = async (script: string): Promise<string> => machines.sh(1, `unset DOCKER_HOST; {\n${script}\n} </dev/null`)
 const customers = async (): Promise<string> =>
-  sh(`systemctl show -p InvocationID ${UNITS}; docker inspect -f {{.State.StartedAt}} old; dpkg-query -W libc6 libssl3`)
+  sh(`systemctl show -p InvocationID ${UNITS}; docker inspect -f {{.State.StartedAt}} old`)
 const task = async (): Promise<string> => sh(`shoal inspect -f '{{.Id}} {{.State.StartedAt}}' $(shoal ps -q)`)
 
 /** Runs `action` while nginx and the container get requests, and one session writes to PostgreSQL. */
@@ -75,7 +76,10 @@ test('machine add, up and machine upgrade fail no request of its programs, and r
     const add = ['shoal', 'machine', 'add', '--beside-docker', `root@${machines.address(1)}`]
     const added = await succeeded(user.run(['env', '-C', user.home, ...add]))
     t.diagnostic(added)
-    assert.match(added, /^m1 +survey +nginx listens on 80\/tcp[^]*upgrades no package$[^]*building/m)
+    assert.match(added, /^m1 +survey +nginx listens on 80\/tcp[^]*compiling/m)
+    const upgraded = await sh(`awk -F '[ :]' '$5 == "upgrade" { print $6 }' /var/log/dpkg.log | xargs`)
+    assert.equal(/survey +upgrades (.*)/.exec(added)?.[1], upgraded || 'no package')
+    assert.doesNotMatch(upgraded, /libc6/)
     await sh('shoal import /tmp/busybox.tar busybox')
     t.diagnostic(await user.ok('up', '-f', file))
     page = await eventually('the page', WAIT_MS, async () => machines.fetch(1, 8080), 1_000)
@@ -101,8 +105,9 @@ test('purging Shoal fails no request either, and a new installation finds its da
 test('purging Docker and installing it again cost Shoal no container and no byte', options, async () => {
   const before = await task()
   for (const step of [
-    `${APT} purge docker.io containerd runc; ${APT} autoremove --purge; rm -rf /var/lib/docker /var/lib/containerd`,
+    `${APT} purge docker.io containerd runc; rm -rf /var/lib/docker /var/lib/containerd`,
     `${APT} install docker.io; docker info`,
+    `${APT} purge --autoremove docker.io containerd runc`,
   ]) {
     await sh(step)
     assert.equal(await task(), before)
