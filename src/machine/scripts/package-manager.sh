@@ -24,6 +24,9 @@ update_apt() {
 # With the recommended programs, also on hosts that leave those out. dnf skips those that no repository has.
 run_dnf() { dnf -y --setopt=install_weak_deps=True "$@"; }
 
+# apt would also bring what the new packages recommend, and upgrade installed ones that share a source with them.
+only_needed='--no-remove --no-install-recommends -o APT::Get::Upgrade-By-Source-Package=false'
+
 # [APT-OPTION…]: prints the packages of the programs that Shoal recommends and this host lacks.
 # shellcheck disable=SC2120 # plan-packages.sh passes options
 missing_programs() {
@@ -35,8 +38,8 @@ missing_programs() {
   done | xargs -r apt-cache "$@" show --no-all-versions 2>/dev/null | sed -n 's/^Package: //p'
 }
 
-# WORD…: installs with the programs that Shoal recommends, but not with all that those recommend. No service but Shoal's
-# is started or restarted, unless the host has a policy-rc.d of its own.
+# WORD…: installs with the programs that Shoal recommends. No service but Shoal's is started or restarted, unless the
+# host has a policy-rc.d of its own.
 install_by_apt() (
   # Debian asks this script first. It refuses only our own apt, so it is harmless if it is left over.
   policy=/usr/sbin/policy-rc.d
@@ -55,8 +58,8 @@ install_by_apt() (
   command -v haproxy >/dev/null || : >"$is_haproxy_new"
   # A new machine has no lists.
   command -v shoal >/dev/null || update_apt || true
-  # shellcheck disable=SC2046 # package names
-  set -- install --no-remove --no-install-recommends --allow-downgrades "$@" $(missing_programs)
+  # shellcheck disable=SC2046,SC2086 # options and package names
+  set -- install $only_needed --allow-downgrades "$@" $(missing_programs)
   run_apt "$@" || { dpkg --configure -a || true; update_apt || true; run_apt "$@"; } || exit
   [ ! -e "$is_haproxy_new" ] || systemctl -q disable --now haproxy 2>/dev/null || true
   rm -f "$is_haproxy_new"

@@ -17,7 +17,8 @@ printf '#clear APT::Update::%s;\n' Pre-Invoke Post-Invoke Post-Invoke-Success >>
 apt-get -c "$folder/apt.conf" update >/dev/null 2>&1 </dev/null || true
 # shellcheck disable=SC2046 # package names
 set -- "$@" $(missing_programs -c "$folder/apt.conf")
-if apt-get -c "$folder/apt.conf" --simulate --no-remove --no-install-recommends satisfy "$@" >"$folder/plan" 2>&1; then
+# shellcheck disable=SC2086,SC2154 # options from package-manager.sh
+if apt-get -c "$folder/apt.conf" --simulate $only_needed satisfy "$@" >"$folder/plan" 2>&1; then
   awk '$1 == "Inst" { print ($3 ~ /^\[/ ? "upgrade=" : "install=") $2 }' "$folder/plan"
 else
   echo "failure=$(grep -E '^E:|Depends:' "$folder/plan" | head -n 3 | tr -s '\n ' ' ')"

@@ -76,10 +76,8 @@ test('machine add, up and machine upgrade fail no request of its programs, and r
     const add = ['shoal', 'machine', 'add', '--beside-docker', `root@${machines.address(1)}`]
     const added = await succeeded(user.run(['env', '-C', user.home, ...add]))
     t.diagnostic(added)
-    assert.match(added, /^m1 +survey +nginx listens on 80\/tcp[^]*compiling/m)
-    const upgraded = await sh(`awk -F '[ :]' '$5 == "upgrade" { print $6 }' /var/log/dpkg.log | xargs`)
-    assert.equal(/survey +upgrades (.*)/.exec(added)?.[1], upgraded || 'no package')
-    assert.doesNotMatch(upgraded, /libc6/)
+    assert.match(added, /^m1 +survey +nginx listens on 80\/tcp[^]*upgrades no package$[^]*compiling/m)
+    assert.equal(await sh("sed -n '/ upgrade /p' /var/log/dpkg.log"), '')
     await sh('shoal import /tmp/busybox.tar busybox')
     t.diagnostic(await user.ok('up', '-f', file))
     page = await eventually('the page', WAIT_MS, async () => machines.fetch(1, 8080), 1_000)
