@@ -26,7 +26,7 @@ export function followAddress(state: SwarmState, interfaces: Interfaces = networ
 }
 
 /**
- * The state after the user has named the advertised address. The interface of the one before is forgotten, or a router's
+ * The state after the user has named the advertised address. The earlier interface is forgotten, or a router's
  * address would look like one that has left it, and be replaced.
  */
 export function withoutInterface({ advertiseInterface: _before, ...state }: SwarmState): SwarmState {

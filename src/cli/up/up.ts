@@ -469,7 +469,7 @@ async function printOutcome(
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }
 
-/** The stack's services and the ingress after a deployment. Waits for the proxies and certificates of its host names. */
+/** The services and the ingress after a deployment. Waits for the proxies and certificates of their host names. */
 async function readResult(
   context: CliContext,
   stack: string,

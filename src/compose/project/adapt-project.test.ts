@@ -269,7 +269,8 @@ test('on the only node, what cannot travel stays a bind mount, and its service s
 
 test('a data folder that the deployed stack writes stays a bind mount on its node', async () => {
   const compose = `services:
-  web: {image: x, volumes: ['./data/pg:/data', './other:/other'], deploy: {placement: {constraints: [node.role==manager]}}}
+  web: {image: x, volumes: ['./data/pg:/data', './other:/other'],
+    deploy: {placement: {constraints: [node.role==manager]}}}
   reader: {image: x, volumes: ['./data/pg/wal:/wal:ro']}`
   using folder = new ProjectFolder({ 'compose.yaml': compose, 'data/pg/wal/1': 'x' })
   const deployedAt = (path: string): Promise<Project> => {

@@ -63,8 +63,8 @@ export function withBoundFolders(model: StackModel, layout: ProjectLayout, fault
     const node = layout.hostNodes?.paths?.get(path)
     reporterAt(model, faults, ['services', use.name, 'volumes', use.at]).warn(
       [],
-      `${use.mount.relative?.path} stays a bind mount${node === undefined ? '' : ` on node ${node}`}, since the stack ` +
-        'writes to it. To copy it into a volume, run shoal compose down and shoal up here',
+      `${use.mount.relative?.path} stays a bind mount${node === undefined ? '' : ` on node ${node}`}, since the ` +
+        'stack writes to it. To copy it into a volume, run shoal compose down and shoal up here',
     )
     return { source: use.source, node }
   })

@@ -26,7 +26,8 @@ open_iptables() {
     "$program" -w -C $rule 2>/dev/null || "$program" -w -I $rule
     [ -e "$saved" ] || saved=/etc/sysconfig/$program
     if grep -qsx '\*filter' "$saved"; then
-      grep -qxF -e "-I $rule" "$saved" || sed -i --follow-symlinks "/^\*filter/,/^COMMIT/s|^COMMIT|-I $rule\n&|" "$saved"
+      grep -qxF -e "-I $rule" "$saved" ||
+        sed -i --follow-symlinks "/^\*filter/,/^COMMIT/s|^COMMIT|-I $rule\n&|" "$saved"
       found=${found:-iptables}
     else found='iptables, but only until the next boot: add the same rules to whatever loads yours'
     fi

@@ -46,7 +46,7 @@ export async function checkClock(host: SshHost, deps: MachineDeps): Promise<stri
   return `clock ${describeOffset(aheadMs)}${canSync ? ', so its time service will be turned on' : ''}`
 }
 
-/** Turns on the host's time service, if it has one. @throws ShoalError `machine-problems` if the skew stays too large */
+/** Turns on the host's time service, if any. @throws ShoalError `machine-problems` if the skew stays too large */
 export async function correctClock(host: SshHost, deps: MachineDeps): Promise<void> {
   await host.run('timedatectl set-ntp true 2>/dev/null || true')
   const endMs = deps.clock.monotonicMs() + SYNC_LIMIT_MS

@@ -1,5 +1,5 @@
 /** Hosts behind a provider's 1:1 NAT, which have only a private address of their own. */
-import { lookup } from 'node:dns/promises'
+import { promises as dns } from 'node:dns'
 import type { MachineDeps } from '../machine-deps.ts'
 import { sshSettings } from '../ssh/ssh-config.ts'
 import type { SshTarget } from '../ssh/ssh-target.ts'
@@ -21,7 +21,7 @@ export async function findOutsideAddress(
   ])
   if (proxies.flat().length > 0) return undefined
   // A name may have only IPv6 addresses.
-  const found = await lookup(name, { family: 4, all: true }).catch(() => [])
+  const found = await dns.lookup(name, { family: 4, all: true }).catch(() => [])
   const isDirect = found.some(({ address }) => ownAddresses.includes(address) || address.startsWith('127.'))
   return isDirect || name.includes(':') ? undefined : found[0]?.address
 }

@@ -121,8 +121,10 @@ function canonical(address: string): string {
 export function describeBlocked({ to, from, port, isLocal }: Blocked, triedOpeningFirewall: boolean): string {
   const names = from.map(({ host }) => host.hostname).join(', ')
   const addresses = from.map(({ address }) => address).join(', ')
-  if (!isLocal && isPrivate(to.address) && !from.some(({ address }) => isPrivate(address)))
-    return `${to.host.hostname}: ${names} cannot reach its private address ${to.address}. ${to.isNew ? BY_LOGIN : BY_HAND}`
+  if (!isLocal && isPrivate(to.address) && !from.some(({ address }) => isPrivate(address))) {
+    const remedy = to.isNew ? BY_LOGIN : BY_HAND
+    return `${to.host.hostname}: ${names} cannot reach its private address ${to.address}. ${remedy}`
+  }
   const hint = triedOpeningFirewall ? '' : ', or add --open-firewall'
   const text = isLocal
     ? `its own firewall drops ${port} from ${names}. Open it for ${addresses}${hint}`

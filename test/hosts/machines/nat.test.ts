@@ -1,6 +1,7 @@
 /**
  * Servers behind a provider's 1:1 NAT. The lab's router translates 198.51.100.I to machine I, but not for that machine
- * itself, and the machines' private addresses reach each other only where a test says so. The tests build on each other.
+ * itself, and the machines' private addresses reach each other only where a test says so.
+ * The tests build on each other.
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

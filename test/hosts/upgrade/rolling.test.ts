@@ -26,9 +26,9 @@ async function untilReady(lab: Lab, asked: number): Promise<void> {
 const leader = async (lab: Lab): Promise<number> =>
   Number(/^h(\d) Leader/m.exec(await lab.ok(1, 'node', 'ls', '--format', '{{.Hostname}} {{.ManagerStatus}}'))?.[1])
 
-for (const commit of RELEASES)
-  test(`a rolling upgrade of three managers from ${commit} loses none of 20 writes a second, and restarts no task`, t =>
-    upgrade(commit, t))
+test('a rolling upgrade of three managers loses none of 20 writes a second, and restarts no task', async t => {
+  for (const commit of RELEASES) await t.test(`from ${commit}`, each => upgrade(commit, each))
+})
 
 async function upgrade(commit: string, t: TestContext): Promise<void> {
   const released = await releasedBuild(commit)

@@ -79,7 +79,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `http-routes:65 http-visitors:180 differential-traefik:45 http-certificates:100 http-probes:10
       http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
-      http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150 old-haproxy:60`,
+      http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150
+      old-haproxy:60`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
   }),
   row('long/layer-sharing', {
@@ -203,8 +204,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'agent/network agent/kernel manager/allocator manager/dispatcher src/daemon/doctor docs/guide/networks.md',
     tests: `hand-over:40 network-cycles:30 network-services:30 network-connections:40 network-doctor:95
       attachable:40 client-address:30 closed-ports:110 firewalld:60 host-firewall:35 host-network:40
-      host-programs:130 ingress-changes:100 ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140 newer-nft:15 peer-names:90
-      reachability:150 who-reaches-whom:50 without-managers:60`,
+      host-programs:130 ingress-changes:100 ipv6-hosts:15 ipv6-overlays:30 many-ports:20 narrow-links:140
+      newer-nft:15 peer-names:90 reachability:150 who-reaches-whom:50 without-managers:60`,
     related: 'long/compatibility/differential-networks upgrade/networks machines/reachability',
   }),
   row('long/plugins', {

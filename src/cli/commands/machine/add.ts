@@ -26,8 +26,7 @@ export const MACHINE_ADD = command({
   usage: '[OPTIONS] [USER@HOST[:PORT] | NAME]...',
   examples: [
     'shoal machine add root@192.0.2.11 root@192.0.2.12 root@192.0.2.13',
-    'shoal machine add --worker root@192.0.2.14',
-    'shoal machine add -i key.pem ubuntu@192.0.2.11',
+    'shoal machine add --worker -i key.pem ubuntu@192.0.2.14',
     'shoal machine add --driver hetzner --count 3  # creates three paid servers',
   ],
   words: [0, MACHINES_MAX],

@@ -51,7 +51,9 @@ export const TOKEN_LIST = command({
 
 export const TOKEN_REMOVE = command({
   usage: '[OPTIONS] NAME|ID [NAME|ID...]',
-  note: 'The tokens, invitations and trusts that were created with it are revoked too, unless it removes itself. A token that removes its creator stays valid.',
+  note:
+    'The tokens, invitations and trusts that were created with it are revoked too, unless it removes itself. ' +
+    'A token that removes its creator stays valid.',
   examples: ['shoal token rm ci'],
   words: [1],
   flags: { 'keep-created': toggle('Keep the credentials that were created with it') },
