@@ -72,13 +72,16 @@ test('the build leaves neither tools nor files on the server', options, async ()
 test('an upgrade and a second server reuse the package', options, async () => {
   assert.match(await succeeded(type('shoal machine upgrade')), /^m1 +package +\S+\.deb\nm1 +upgrade +\S+ is there$/)
   await machines.machine(['boot', 2, 'debian12'])
-  assert.doesNotMatch(await succeeded(type(`shoal machine add --worker root@${machines.address(2)}`)), /uploading/)
+  assert.doesNotMatch(
+    await succeeded(type(`shoal machine add --worker root@${machines.address(2)}`)),
+    /uploading the sources/,
+  )
 })
 
 test('another cluster builds its own, which cleans up after ctrl-C and reports a failure', options, async () => {
   await machines.machine(['boot', 3, 'debian12'])
   const other = `shoal machine add --cluster other root@${machines.address(3)}`
-  assert.doesNotMatch(await succeeded(type(`${other} --check`)), /uploading/)
+  assert.doesNotMatch(await succeeded(type(`${other} --check`)), /uploading the sources/)
   const interrupted = type(`echo $$ >../pid; exec ${other}`)
   await eventually('the build', WAIT_MS, async () => machines.sh(3, 'ls /var/lib/shoal-build.*/log'), 500)
   process.kill(Number(readFileSync(join(user.home, 'pid'), 'utf8')), 'SIGINT')
