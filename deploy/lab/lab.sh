@@ -36,7 +36,8 @@ alive() { [ -n "${1:-}" ] && grep -q '^State:[[:space:]]*[^ZX[:space:]]' "/proc/
 # Runs as the first process of a host: its own /sys (so that network devices are its own) with the machine's cgroups,
 # without the empty cgroup v2 tree that makes crun refuse a hybrid layout, and a resolver that refuses at once.
 make_host() {
-  echo "$1" >/proc/sys/kernel/hostname
+  # In a system container, /proc/sys is read-only.
+  echo "$1" 2>/dev/null >/proc/sys/kernel/hostname || hostname "$1"
   # As on a new machine: a namespace begins with the setting of the one that made it.
   echo 0 >/proc/sys/net/ipv4/ip_forward
   keep=$(mktemp -d)
