@@ -117,7 +117,7 @@ test('parting a service from its data waits for a yes to that commit, and prunin
   const { Output = '', Remedy } = await world.reaches('data', 'unconfirmed', second)
   assert.match(Output, /left running: data_old[^]*would no longer have data_one at \/data/)
   assert(Remedy.includes(`shoal stack sync data --commit ${second.slice(0, 7)} --yes`))
-  assert.match(await world.shoal(1, ['stack', 'sync', '--yes', '--commit', first, 'data']), /the branch is at/i)
+  assert.match(await world.shoal(1, ['stack', 'sync', '--yes', '--commit', first, 'data']), /the branch or tag is at/i)
   assert.equal(await world.tasks('data'), tasks)
   assert.match(await world.shoal(1, ['stack', 'sync', '--yes', '--commit', '', 'data']), /--commit is empty/)
   await world.shoal(0, ['stack', 'sync', '--wait', '--yes', '--prune', '--commit', second.slice(0, 7), 'data'])
