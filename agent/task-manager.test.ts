@@ -9,8 +9,8 @@ import { TaskManager } from './task-manager.ts'
 
 const FETCH_MS = 1_000
 
-const taskBefore = (specVersion: number): Task =>
-  make('Task', { id: 't', desiredState: 'running', nextImages: { references: ['app'], specVersion } })
+const taskBefore = (specVersion: number, resumedAtMs?: number): Task =>
+  make('Task', { id: 't', desiredState: 'running', nextImages: { references: ['app'], specVersion, resumedAtMs } })
 
 /** A task whose service is at version 2. @param storeMs the time to store a report of a fetch */
 function outdated({ storeMs = 0, fetched }: { storeMs?: number; fetched?: FetchReport } = {}) {
@@ -43,6 +43,13 @@ test('each version is fetched once, and only the newest is reported', async () =
   for (const version of [2, 3, 3]) manager.update(taskBefore(version))
   await clock.advance(2 * FETCH_MS)
   assert.deepEqual([fetches, reports], [[2, 3], ['running 3']])
+})
+
+test('a version is fetched again each time that its update is resumed', async () => {
+  const { clock, manager, fetches } = outdated({ fetched: { specVersion: 2, hasImages: false } })
+  for (const resumedAtMs of [undefined, 100, 100, 200]) manager.update(taskBefore(2, resumedAtMs))
+  await clock.advance(2 * FETCH_MS)
+  assert.deepEqual([fetches, manager.status.fetched], [[2, 2], { specVersion: 2, hasImages: true, resumedAtMs: 200 }])
 })
 
 test('the end of a task does not overtake the report of a fetch, and keeps it for the scheduler', async () => {

@@ -3,6 +3,7 @@ import type { Task, TaskState, TaskStatus } from '../src/api/generated/objects.t
 import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'
+import { fetchKey } from '../src/api/swarm/next-images.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { messageOf } from '../src/base/errors.ts'
 import { Limiter } from '../src/base/async/limiter.ts'
@@ -56,8 +57,8 @@ export class TaskManager implements AsyncDisposable {
   #misses = 0
   /** Failed attempts to stop or to remove the task. */
   #failures = 0
-  /** The version of the service whose images were last asked for. */
-  #nextVersion: number | undefined
+  /** The last request for next images, as fetchKey() names it. */
+  #lastFetch: string | undefined
   /** Aborted and replaced when the desired state changes. */
   #desire = new AbortController()
   /** Interrupts the running step if it must not continue. */
@@ -72,7 +73,7 @@ export class TaskManager implements AsyncDisposable {
     this.#logger = options.logger.with({ taskId: options.task.id })
     this.#onStatus = options.onStatus
     this.#settled = options.settled
-    this.#nextVersion = options.status.fetched?.specVersion
+    this.#lastFetch = fetchKey(options.status.fetched)
     this.#ended = this.#run()
     this.#fetchNext()
   }
@@ -125,16 +126,16 @@ export class TaskManager implements AsyncDisposable {
   /** An update waits for this report before it stops a task. */
   #fetchNext(): void {
     const next = this.#task.nextImages
-    if (next?.specVersion === this.#nextVersion) return
-    this.#nextVersion = next?.specVersion
+    if (fetchKey(next) === this.#lastFetch) return
+    this.#lastFetch = fetchKey(next)
     if (next === undefined) return
-    const { specVersion } = next
+    const { specVersion, resumedAtMs } = next
     const { signal } = this.#life
     const fetch = async (): Promise<void> => {
       const hasImages = (await this.controller.fetchNext?.(next, signal)) ?? false
-      const isAwaited = specVersion > 0 && specVersion === this.#nextVersion
+      const isAwaited = specVersion > 0 && fetchKey(next) === this.#lastFetch
       if (!isAwaited || signal.aborted || isAtLeast(this.#desired, 'shutdown')) return
-      await this.#report({ ...this.#status, fetched: { specVersion, hasImages } })
+      await this.#report({ ...this.#status, fetched: { specVersion, hasImages, ...(resumedAtMs && { resumedAtMs }) } })
     }
     fetch().catch((err: unknown) => {
       if (!signal.aborted) this.#logger.warn('cannot report the images of an update', { err })

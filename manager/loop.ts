@@ -7,7 +7,7 @@ import { WorkQueue } from '../src/base/async/work-queue.ts'
 import { applyWrites } from './store/apply-writes.ts'
 import { followStore } from './store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from './store/object-store.ts'
-import type { Reconciler } from './store/reconciler.ts'
+import type { Decision, Reconciler } from './store/reconciler.ts'
 
 /** Keys worked in one store update: a bound on how long one transaction computes. */
 const KEYS_PER_UPDATE_MAX = 64
@@ -29,6 +29,7 @@ const WAKE_DELAY_MAX_MS = 3_600_000
 interface Outcome {
   readonly key: string
   readonly wakeAtMs: number | undefined
+  readonly notes: Decision['notes']
 }
 
 /**
@@ -141,7 +142,7 @@ export class ReconcileLoop implements AsyncDisposable {
         writes += decision.writes.length
         applyWrites(tx, decision.writes)
         decision.change?.(tx)
-        outcomes.push({ key, wakeAtMs: decision.wakeAtMs })
+        outcomes.push({ key, wakeAtMs: decision.wakeAtMs, notes: decision.notes })
         if (this.#clock.monotonicMs() - beganMs >= BUSY_MAX_MS) break
       }
       this.#busyMs += this.#clock.monotonicMs() - beganMs
@@ -151,7 +152,8 @@ export class ReconcileLoop implements AsyncDisposable {
 
   #settle(keys: readonly string[], outcomes: readonly Outcome[]): void {
     for (const key of keys.slice(outcomes.length)) this.#queue.add(key)
-    for (const { key, wakeAtMs } of outcomes) {
+    for (const { key, wakeAtMs, notes = [] } of outcomes) {
+      for (const { message, fields } of notes) this.#logger.info(message, fields)
       this.#failures.delete(key)
       this.#wakeAt(key, wakeAtMs)
     }

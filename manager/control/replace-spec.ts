@@ -1,7 +1,7 @@
 /** What a new spec does to a service's history (previous spec, last good spec) and to its unfinished update. */
 import { awaitsApproval, hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
-import { replicasOf, updateConfigOf } from '../../src/api/swarm/defaults.ts'
+import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
@@ -11,6 +11,7 @@ import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { isUpToDate } from './is-up-to-date.ts'
 import { nextSpecVersion } from '../store/spec-version.ts'
+import { verdictOf } from '../store/verdict.ts'
 
 /**
  * The service with a new spec. Scaling and a repeated deployment leave an unfinished update as it is, so that they
@@ -59,8 +60,7 @@ export function hasRunWell(view: StoreView, service: Service, nowMs: number): bo
   const hasRolloutRecord = (service.rollout ?? service.updateStatus) !== undefined
   if (lastGood === undefined ? hasRolloutRecord : haveSameTasks(lastGood.spec, service.spec)) return true
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
-  const { monitorMs } = updateConfigOf(service.spec?.update)
-  const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)
+  const isProven = tasks.some(task => isTaskServing(task) && verdictOf(view, service, task, nowMs) === 'passed')
   const hasNoFailures = !tasks.some(hasFailedByItself)
   if (lastGood === undefined) return isProven || (hasNoFailures && !tasks.some(isUnplaced))
   // A first version has no earlier one to fall back to, so it need not serve for the whole monitor period.

@@ -6,6 +6,7 @@ import type { Cancellation } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectStore, StoreTx } from '../store/object-store.ts'
+import { withStatus } from '../store/verdict.ts'
 
 /** Statuses written in one transaction. */
 const STATUSES_PER_WRITE_MAX = 500
@@ -64,10 +65,8 @@ export function applyTaskStatuses(
     // The time says since when a task runs, which a report of fetched images does not change.
     const held = task.status && status.fetched && { ...task.status, fetched: status.fetched }
     const isOnlyFetched = held !== undefined && !isNewStatus({ ...task, status: held }, status)
-    tx.update('task', {
-      ...task,
-      status: isOnlyFetched ? held : { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId },
-    })
+    const applied = isOnlyFetched ? held : { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId }
+    tx.update('task', withStatus(task, applied))
   }
 }
 

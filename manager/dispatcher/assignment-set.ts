@@ -121,11 +121,14 @@ function isSameSecret(a: Secret, b: Secret | undefined): boolean {
   return a.spec?.driver === undefined || isDeepStrictEqual(a.spec.data, b?.spec?.data)
 }
 
-/** Compares what the agent acts on. Status, version and restart data do not count: the status came from the agent. */
+/** The fields of a task that agents do not act on. The status came from the agent. */
+const LEADERS_FIELDS: ReadonlySet<keyof Task> = new Set(['status', 'meta', 'restart', 'servingSinceMs', 'verdict'])
+
+/** Compares what the agent acts on. */
 export function isSameTask(a: Task, b: Task): boolean {
   if (a === b) return true
   const isSame = (key: keyof Task): boolean =>
-    a[key] === b[key] || key === 'status' || key === 'meta' || key === 'restart' || isDeepStrictEqual(a[key], b[key])
+    a[key] === b[key] || LEADERS_FIELDS.has(key) || isDeepStrictEqual(a[key], b[key])
   return [a, b].every(task => (Object.keys(task) as (keyof Task)[]).every(isSame))
 }
 

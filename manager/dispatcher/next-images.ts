@@ -15,12 +15,15 @@ export function withNextImages(view: StoreView, task: Task): Task {
   if (references.length === 0 || !supports(node, 'cluster-builds')) return task
   // Older nodes prefetch only pushed images, which need no login.
   const logins = supports(node, 'early-pulls') ? references.map(image => loginFor(image, service.spec?.task)) : []
-  return { ...task, nextImages: { references, logins, specVersion: service.specVersion } }
+  const resumedAtMs = service.updateStatus?.failuresAcceptedAtMs
+  const nextImages = { references, logins, specVersion: service.specVersion, ...(resumedAtMs && { resumedAtMs }) }
+  return { ...task, nextImages }
 }
 
 /** The tasks whose `nextImages` may be different after this update of their service. */
 export function tasksWithOtherImages(view: StoreView, service: Service, old: Service | undefined): readonly Task[] {
-  if (old === undefined || old.specVersion === service.specVersion) return []
+  const isResumed = old?.updateStatus?.failuresAcceptedAtMs !== service.updateStatus?.failuresAcceptedAtMs
+  if (old === undefined || (old.specVersion === service.specVersion && !isResumed)) return []
   const images = [...imagesOfTask(service.spec?.task), ...imagesOfTask(old.spec?.task)]
   return view.tasksOfService(service.id).filter(task => {
     const taskImages = imagesOfTask(task.spec)

@@ -37,7 +37,8 @@ async function report(world: TaskWorld, nodeId: string, hasImages = true): Promi
 
 async function storeReport(world: TaskWorld, nodeId: string, hasImages: boolean): Promise<void> {
   const { id, status } = taskOn(world, nodeId)
-  const fetched = { specVersion: world.service().specVersion, hasImages }
+  const { specVersion, updateStatus } = world.service()
+  const fetched = { specVersion, hasImages, resumedAtMs: updateStatus?.failuresAcceptedAtMs }
   const update = { taskId: id, status: status && { ...status, fetched } }
   await world.store.update(tx => applyTaskStatuses(tx, nodeId, [update], { nowMs: world.nowMs, managerId: 'm' }))
   await world.settle()
@@ -162,7 +163,7 @@ test('a spared task never runs beside an outdated successor, and yields to a cor
   const world = await withoutImage()
   await world.updateService(withImage('c'))
   await world.advance(A_WHILE_MS)
-  assert.equal(desired(world), 'a running,b ready')
+  assert.equal(desired(world), 'a running')
   await report(world, 'n1')
   assert.equal(desired(world), 'c running')
 })
@@ -177,7 +178,7 @@ test('an update fails if the successor needs the place of a task whose node lack
   assert.equal(world.service().updateStatus?.message, 'update paused because n1 failed to pull b')
 })
 
-test('a resume tries a rejected task again that its policy does not restart', async () => {
+test('a resume pulls again, and retries a rejected task that its policy does not restart', async () => {
   const world = await updating({ nodes: ['n1'], spec: { task: { restart: { condition: 'none' } } } })
   await storeReport(world, 'n1', false)
   await world.fail(newest(world), 'rejected')
@@ -185,5 +186,7 @@ test('a resume tries a rejected task again that its policy does not restart', as
   const updateStatus = pausedStatus(world.service(), false, world.nowMs)
   await world.store.update(tx => tx.update('service', { ...world.service(), updateStatus }))
   await world.advance(A_WHILE_MS)
+  assert.deepEqual([desired(world), message(world)], ['a running', 'update waits for n1 to fetch the image'])
+  await report(world, 'n1')
   assert.deepEqual([desired(world), message(world)], ['b running', 'update completed'])
 })

@@ -1,10 +1,10 @@
 import { supports } from '../../src/api/swarm/capability.ts'
-import { nextImagesOf } from '../../src/api/swarm/next-images.ts'
+import { fetchReportOf, nextImagesOf } from '../../src/api/swarm/next-images.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { imageWaitMessage } from '../../src/api/swarm/update-messages.ts'
-import type { UpdateSlot } from './failed-slots.ts'
 import type { ServicePlan } from './service-plan.ts'
+import type { Slot } from './slots.ts'
 
 /**
  * Longest wait of an update for nodes to pre-pull its images, so that one slow node cannot block it. After that, the
@@ -23,10 +23,7 @@ const NAMED_NODES_MAX = 3
  * waits: it is urgent, and nodes keep its images.
  * @returns undefined if it does not wait
  */
-export function awaitedImages(
-  plan: ServicePlan,
-  pending: readonly UpdateSlot[],
-): { readonly message?: string } | undefined {
+export function awaitedImages(plan: ServicePlan, pending: readonly Slot[]): { readonly message?: string } | undefined {
   const status = plan.service.updateStatus
   if (status?.state !== 'updating' || plan.nowMs >= status.startedAtMs + IMAGE_WAIT_MS) return undefined
   const nodes = fetchingNodes(plan, pending)
@@ -39,10 +36,10 @@ export function awaitedImages(
 }
 
 /** The nodes that are still pulling images. The search stops once there are too many to name in a message. */
-function fetchingNodes(plan: ServicePlan, pending: readonly UpdateSlot[]): readonly Node[] {
+function fetchingNodes(plan: ServicePlan, pending: readonly Slot[]): readonly Node[] {
   const nodes = new Set<Node>()
-  for (const { dirty } of pending) {
-    for (const task of dirty) {
+  for (const { live } of pending) {
+    for (const task of live) {
       const node = plan.node(task.nodeId)
       if (node !== undefined && isFetching(plan, task, node)) nodes.add(node)
     }
@@ -52,9 +49,11 @@ function fetchingNodes(plan: ServicePlan, pending: readonly UpdateSlot[]): reado
 }
 
 function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
-  if (task.status?.fetched?.specVersion === service.specVersion || !isTaskServing(task)) return false
+  if (fetchReportOf(service, task) !== undefined || !isTaskServing(task)) return false
+  // An older node does not pull again at a resume, which then overrides the wait.
+  const pulls = supports(node, service.updateStatus?.failuresAcceptedAtMs ? 'repeated-pulls' : 'early-pulls')
   // While the leader changes, nodes are disconnected or unknown, and go on fetching.
-  return node.status?.state !== 'down' && nextImagesOf(service, task, node).length > 0 && supports(node, 'early-pulls')
+  return pulls && node.status?.state !== 'down' && nextImagesOf(service, task, node).length > 0
 }
 
 /**
@@ -62,10 +61,8 @@ function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
  * is placed there. Also `present` if there is no pre-pull to wait for.
  */
 export function nextImageOf(plan: ServicePlan, task: Task): 'present' | 'fetching' | 'missing' {
-  const { specVersion, updateStatus: status } = plan.service
-  const [node, fetched] = [plan.node(task.nodeId), task.status?.fetched]
-  // A user who resumes a failed update overrides the wait for the images.
-  if (node === undefined || status?.failuresAcceptedAtMs !== undefined) return 'present'
-  if (fetched?.specVersion === specVersion) return fetched.hasImages ? 'present' : 'missing'
+  const [node, fetched] = [plan.node(task.nodeId), fetchReportOf(plan.service, task)]
+  if (node === undefined) return 'present'
+  if (fetched !== undefined) return fetched.hasImages ? 'present' : 'missing'
   return isFetching(plan, task, node) ? 'fetching' : 'present'
 }

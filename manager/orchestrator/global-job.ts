@@ -1,10 +1,9 @@
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
-import { retireOldIterations, tendJobTask } from './job-tasks.ts'
-import { mayFinish } from './leave-node.ts'
+import { mayFinish, retireOldIterations, tendJobTask } from './job-tasks.ts'
 import { newTask } from './new-task.ts'
-import { isNodeLost } from './node-fitness.ts'
+import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { groupSlots, type Slot } from './slots.ts'
 
@@ -48,7 +47,8 @@ function tendNode(plan: ServicePlan, slot: Slot): void {
   const isLost = isNodeLost(plan.node(slot.nodeId))
   for (const task of slot.tasks) {
     if (!isTaskDesired(task)) continue
-    if (isLost && stateOf(task) !== 'complete' && !mayFinish(plan, task)) plan.gate.stopNow(task)
+    if (isLost && stateOf(task) !== 'complete' && !mayFinish(plan, task))
+      plan.gate.stopNow(task, isNodeDead(plan.node(slot.nodeId)) ? 'node-lost' : 'node-drained')
     else if (!isLost) tendJobTask(plan, task, slot)
   }
 }

@@ -1,7 +1,7 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import { cancelLeaving } from './leave-node.ts'
-import { isHeldBack, needsRestart, releaseTask, restartTask } from './restart-task.ts'
+import { cancelLeaving, finishDeadlineMs, noteLeaving } from './leave-node.ts'
+import { backoffEndMs, endReasonOf, holdEndMs, releaseTask, restartTask } from './restart-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 
@@ -13,7 +13,7 @@ export function retireOldIterations(plan: ServicePlan): number {
   const iteration = plan.service.jobStatus?.iteration ?? 0
   for (const task of plan.tasks()) {
     if (plan.isFull) break
-    if (task.jobIteration !== iteration) plan.gate.removeNow([task])
+    if (task.jobIteration !== iteration) plan.gate.removeNow([task], 'superseded')
   }
   return iteration
 }
@@ -23,9 +23,17 @@ export function retireOldIterations(plan: ServicePlan): number {
  * (D-122).
  */
 export function tendJobTask(plan: ServicePlan, task: Task, slot: Slot): void {
-  if (stateOf(task) === 'complete') return
-  if (!needsRestart(plan, task)) {
-    cancelLeaving(plan, task, slot)
-    releaseTask(plan, task, slot)
-  } else if (!isHeldBack(plan, task)) restartTask(plan, task, slot)
+  if (stateOf(task) === 'complete' || mayFinish(plan, task)) return
+  const reason = endReasonOf(plan, task)
+  if (reason !== undefined) {
+    if (!plan.waitsUntil(backoffEndMs(task, reason))) restartTask(plan, slot, { task, reason, isSuccessor: false })
+  } else if (task.leavingSinceMs !== undefined) cancelLeaving(plan, task, slot)
+  else if (task.desiredState === 'ready' && !plan.waitsUntil(holdEndMs(plan, task, slot))) releaseTask(plan, task)
+}
+
+/** Whether a task that has to leave its node may stay for now. See finishDeadlineMs(). */
+export function mayFinish(plan: ServicePlan, task: Task): boolean {
+  if (!plan.waitsUntil(finishDeadlineMs(plan, task))) return false
+  if (plan.isMigration && task.leavingSinceMs === undefined) noteLeaving(plan, task)
+  return true
 }

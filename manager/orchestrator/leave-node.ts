@@ -19,7 +19,7 @@ import { youngest, type Slot } from './slots.ts'
  * Whether the task has to leave a live node because of a drain or a non-urgent eviction. On a drained node, it stays
  * while its volumes are copied.
  */
-function isDisplaced(plan: ServicePlan, task: Task): boolean {
+export function isDisplaced(plan: ServicePlan, task: Task): boolean {
   const node = plan.node(task.nodeId)
   if (task.eviction === undefined && node?.spec?.availability !== 'drain') return false
   if (isNodeDead(node) || task.eviction?.isUrgent === true) return false
@@ -35,63 +35,62 @@ export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
     task.desiredState === 'running' &&
     isTaskHealthy(task) &&
     !plan.isMigration &&
-    !mayFinish(plan, task) &&
+    finishDeadlineMs(plan, task) <= plan.nowMs &&
     shouldRestart(task, slot.tasks, { isJob: false })
   )
 }
 
 /**
- * Whether a task that has to leave its node may stay for now: it is initialising its data, is a migration, or is needed
- * by a running migration. A migration is a service that another waits for to complete.
+ * Until when a task that has to leave its node may stay: while it is initialising its data, is a migration, or is
+ * needed by a running migration. A migration is a service that another waits for to complete. 0 for other tasks.
  */
-export function mayFinish(plan: ServicePlan, task: Task): boolean {
-  if (!isDisplaced(plan, task) || !isStarted(task)) return false
-  if (plan.isMigration) return plan.waitsUntil(leavingSinceMs(plan, task) + DRAIN_FINISH_LIMIT_MS)
+export function finishDeadlineMs(plan: ServicePlan, task: Task): number {
+  if (!isDisplaced(plan, task) || !isStarted(task)) return 0
+  if (plan.isMigration) return (task.leavingSinceMs ?? plan.nowMs) + DRAIN_FINISH_LIMIT_MS
   // `leavingSinceMs` is set only after this wait, so the limit counts from the creation of the initialising or
   // migration task.
   const work = task.leavingSinceMs === undefined ? [task].filter(isInitializing).concat(plan.migrations) : []
-  return work.some(({ meta }) => plan.waitsUntil((meta?.createdAtMs ?? 0) + DRAIN_FINISH_LIMIT_MS))
+  return Math.max(0, ...work.map(({ meta }) => (meta?.createdAtMs ?? 0) + DRAIN_FINISH_LIMIT_MS))
 }
 
-/**
- * Takes the next step for a task that is leaving its node: gives it a successor, and stops it when StopGate allows, or
- * at its deadline. All state is in the tasks, so a new leader continues.
- */
-export function leaveNode(plan: ServicePlan, task: Task, slot: Slot, successor: Task | undefined): void {
-  const sinceMs = leavingSinceMs(plan, task)
-  if (successor !== undefined && plan.gate.stopFor(task, successor)) return
+/** When a leaving task stops although no successor has taken over. */
+export function drainDeadlineMs(plan: ServicePlan, task: Task, successor: Task | undefined): number {
+  const sinceMs = task.leavingSinceMs ?? plan.nowMs
+  // With `excludesPredecessor`, the leaving task's own place is reserved for the successor.
+  const hasPlace = successor === undefined || successor.nodeId !== '' || successor.restart?.excludesPredecessor
+  const placeLimitMs = Math.max(sinceMs, successor?.meta?.createdAtMs || plan.nowMs) + DRAIN_PLACE_LIMIT_MS
+  return Math.min(sinceMs + DRAIN_HEALTH_LIMIT_MS, hasPlace ? Infinity : placeLimitMs)
+}
+
+/** Whether a leaving task's successor has failed, and its restart policy allows no further one. */
+export function hasSuccessorFailed(task: Task, slot: Slot): boolean {
   const last = youngest(slot)
   // A successor's `besideSinceMs` is the `leavingSinceMs` of the task that it relieves.
-  const hasSuccessorFailed = last?.restart?.besideSinceMs === sinceMs && hasFailedByItself(last)
-  if (successor === undefined && !hasSuccessorFailed) plan.create(successorOf(plan, task, sinceMs))
-  // With `excludesPredecessor`, the leaving task's own place is reserved for the successor.
-  const hasPlace = successor !== undefined && (successor.nodeId !== '' || successor.restart?.excludesPredecessor)
-  const placeLimitMs = Math.max(sinceMs, successor?.meta?.createdAtMs || plan.nowMs) + DRAIN_PLACE_LIMIT_MS
-  if (!plan.waitsUntil(Math.min(sinceMs + DRAIN_HEALTH_LIMIT_MS, hasPlace ? Infinity : placeLimitMs)))
-    plan.gate.stopNow(task)
+  return last !== undefined && last.restart?.besideSinceMs === task.leavingSinceMs && hasFailedByItself(last)
 }
 
-/** Cancels a task's departure when its node is eligible again, and stops its successor. */
-export function cancelLeaving(plan: ServicePlan, task: Task, slot: Slot): void {
-  const { leavingSinceMs: sinceMs, ...staying } = task
-  if (sinceMs === undefined || isDisplaced(plan, task)) return
-  plan.update(staying)
-  for (const other of slot.live) if (other.restart?.besideSinceMs === sinceMs) plan.gate.stopNow(other)
+/** Stores when the task began to leave its node, from which its deadlines count. */
+export function noteLeaving(plan: ServicePlan, task: Task): void {
+  plan.update({ ...task, leavingSinceMs: plan.nowMs })
 }
 
-/** When the task began to leave its node. The first call records that time in the task. */
-function leavingSinceMs(plan: ServicePlan, given: Task): number {
-  const task = plan.task(given.id) ?? given
-  if (task.leavingSinceMs === undefined) plan.update({ ...task, leavingSinceMs: plan.nowMs })
-  return task.leavingSinceMs ?? plan.nowMs
-}
-
-function successorOf(plan: ServicePlan, task: Task, besideSinceMs: number): Task {
+/** Creates the successor of a leaving task. */
+export function relieve(plan: ServicePlan, task: Task): void {
   const { cluster, nowMs, service } = plan
   const waitForPredecessor = service.spec?.update?.order !== 'start-first' || task.volumes !== undefined
-  return besideTask(
-    task,
-    { id: plan.createId(), service: templateFor(plan, task), cluster, nowMs, nodeId: '' },
-    { besideSinceMs, waitForPredecessor },
+  plan.create(
+    besideTask(
+      task,
+      { id: plan.createId(), service: templateFor(plan, task), cluster, nowMs, nodeId: '' },
+      { besideSinceMs: task.leavingSinceMs, waitForPredecessor },
+    ),
   )
+}
+
+/** Ends the departure of a task whose node is eligible again, and stops its successor. */
+export function cancelLeaving(plan: ServicePlan, { leavingSinceMs, ...task }: Task, slot: Slot): void {
+  plan.update(task)
+  if (plan.mustEnd(task)) return
+  for (const other of slot.live)
+    if (other.restart?.besideSinceMs === leavingSinceMs) plan.gate.stopNow(other, 'superseded')
 }

@@ -1,75 +1,46 @@
+/**
+ * Moves a healthy task to the node in Task.move. It runs until its successor there has passed. If that fails, ends or
+ * takes too long, the move is cancelled. So it is by an update, or if the old task has to leave its node.
+ */
 import type { Task } from '../../src/api/generated/objects.ts'
-import { isTaskServing, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isAtLeast, isTaskServing, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasBrokenDown, passesAtMs, verdictOf } from '../store/verdict.ts'
 import { besideTask } from './new-task.ts'
-import { isNodeDead, isNodeLost } from './node-fitness.ts'
+import { isNodeDead } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
+import type { SlotState } from './slot-state.ts'
 import type { Slot } from './slots.ts'
 
-/** Time that the new task must have been healthy before the old one stops. */
-const PROOF_MS = 5_000
-/** Time limits for the new task: to get a node, and to become healthy. */
+/** Time limits for the successor: to get a node, and to serve. */
 const PLACE_LIMIT_MS = 30_000
 const HEALTH_LIMIT_MS = 300_000
 
-/**
- * Whether a task of the slot is being moved to another node. Updates skip the slot until the move has ended or is
- * cancelled.
- */
-export function isMoving(slot: Slot): boolean {
-  return slot.live.some(({ move }) => move !== undefined)
+/** Undefined if no task of the slot is being moved. */
+export function moveState(plan: ServicePlan, { live }: Slot): SlotState | undefined {
+  const task = live.find(({ move }) => move !== undefined)
+  if (task === undefined || isTerminal(stateOf(task)) || isNodeDead(plan.node(task.nodeId))) return undefined
+  const successor = live.find(({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === task.id)
+  if (plan.isDirty(task) || plan.mustEnd(task)) return { name: 'move-cancelled', task, successor }
+  if (successor === undefined) return { name: 'move-requested', task }
+  if (hasBrokenDown(successor) || plan.mustEnd(successor)) return { name: 'move-cancelled', task, successor }
+  const { view, service, nowMs } = plan
+  if (verdictOf(view, service, successor, nowMs) === 'passed') return { name: 'handover', task, successor }
+  const untilMs = isTaskServing(successor) ? passesAtMs(view, service, successor, nowMs) : deadlineMs(plan, successor)
+  return untilMs > nowMs ? { name: 'moving', task, untilMs } : { name: 'move-cancelled', task, successor }
 }
 
-/**
- * Takes the next step in moving a task to the node in Task.move. Guarantees: the old task runs until the new one has
- * been healthy for PROOF_MS. If the new one fails, ends or takes too long, it is removed and the old one stays. An
- * update, a drained node or a failure of the old task cancels the move. All state is in the tasks, so a new leader
- * continues.
- * @returns false when the slot is to be reconciled like any other
- */
-export function moveTask(plan: ServicePlan, slot: Slot): boolean {
-  const old = slot.live.find(({ move }) => move !== undefined)
-  if (old?.move === undefined || isTerminal(stateOf(old)) || isNodeDead(plan.node(old.nodeId))) return false
-  // Search only live tasks, because the slot's history may hold the successor from an earlier attempt to move.
-  const successor = slot.live.find(
-    ({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id,
-  )
-  const mustCancel = plan.isDirty(old) || isNodeLost(plan.node(old.nodeId)) || old.eviction !== undefined
-  if (successor === undefined && !mustCancel) {
-    plan.create(successorOf(plan, old, old.move))
-    plan.wakeAt(plan.nowMs + PLACE_LIMIT_MS)
-    return true
-  }
-  const deadlineMs = successor === undefined || mustCancel ? 0 : deadlineOf(plan, successor)
-  if (successor === undefined || deadlineMs <= plan.nowMs) {
-    if (successor !== undefined) plan.gate.stopNow(successor)
-    const { move: _, ...staying } = plan.task(old.id) ?? old
-    plan.update(staying)
-    return true
-  }
-  const provenMs = isTaskServing(successor) ? (successor.status?.appliedAtMs ?? 0) + PROOF_MS : Infinity
-  if (provenMs <= plan.nowMs) takeOver(plan, old, successor)
-  else plan.wakeAt(Math.min(deadlineMs, provenMs))
-  return true
-}
-
-/** Deadline of the new task; 0 when it has failed. */
-function deadlineOf(plan: ServicePlan, successor: Task): number {
-  const isOver =
-    isTerminal(stateOf(successor)) || successor.desiredState !== 'running' || successor.status?.leaving === true
-  if (isOver || isNodeLost(plan.node(successor.nodeId)) || successor.eviction !== undefined) return 0
-  if (isTaskServing(successor)) return Infinity
-  const isPlaced = stateOf(successor) !== 'new' && stateOf(successor) !== 'pending'
+function deadlineMs(plan: ServicePlan, successor: Task): number {
+  const isPlaced = isAtLeast(stateOf(successor), 'assigned')
   return (successor.meta?.createdAtMs || plan.nowMs) + (isPlaced ? HEALTH_LIMIT_MS : PLACE_LIMIT_MS)
 }
 
-function takeOver(plan: ServicePlan, old: Task, successor: Task): void {
-  // `runningAtMs` marks the move as successful. Without it, the rebalancer counts the move as failed.
-  if (successor.restart !== undefined)
-    plan.update({ ...successor, restart: { ...successor.restart, runningAtMs: plan.nowMs } })
-  plan.gate.stopFor(old, successor)
+export function beginMove(plan: ServicePlan, task: Task): void {
+  const { cluster, nowMs, service } = plan
+  const { nodeId = '', reason: moveReason } = task.move ?? {}
+  plan.create(besideTask(task, { id: plan.createId(), service, cluster, nowMs, nodeId }, { moveReason }))
 }
 
-function successorOf(plan: ServicePlan, old: Task, { nodeId, reason }: NonNullable<Task['move']>): Task {
-  const { cluster, nowMs } = plan
-  return besideTask(old, { id: plan.createId(), service: plan.service, cluster, nowMs, nodeId }, { moveReason: reason })
+export function cancelMove(plan: ServicePlan, { move: _, ...task }: Task, successor: Task | undefined): void {
+  if (successor !== undefined) plan.gate.stopNow(successor, 'superseded')
+  plan.update(task)
 }

@@ -1,5 +1,8 @@
 import type { Cluster, Service, Task, TaskRestart, TaskState } from '../../src/api/generated/objects.ts'
+import type { UpdateOrder } from '../../src/api/generated/specs.ts'
 import { taskName } from '../../src/api/swarm/task-name.ts'
+import type { ServicePlan } from './service-plan.ts'
+import type { Slot } from './slots.ts'
 
 /** The fields in which tasks of one service differ. nodeId is set for global modes, else "". */
 export interface NewTask {
@@ -62,7 +65,7 @@ export function newTask({
 export function besideTask(
   old: Task,
   made: Pick<NewTask, 'id' | 'service' | 'cluster' | 'nodeId' | 'nowMs'>,
-  why: Partial<Pick<TaskRestart, 'besideSinceMs' | 'moveReason' | 'waitForPredecessor'>>,
+  why: Partial<TaskRestart>,
 ): Task {
   return newTask({
     ...made,
@@ -78,4 +81,21 @@ export function besideTask(
       ...why,
     },
   })
+}
+
+/**
+ * Creates an update's task for a slot. stop-first: it prepares, and waits until the gate has stopped `old`.
+ * start-first: it runs beside that.
+ */
+export function successorByUpdate(plan: ServicePlan, slot: Slot, old: Task, order: UpdateOrder): Task {
+  const { service, cluster, nowMs } = plan
+  return besideTask(
+    old,
+    { id: plan.createId(), service, cluster, nowMs, nodeId: slot.nodeId },
+    {
+      waitForPredecessor: order === 'stop-first',
+      byUpdate: true,
+      updateStartedAtMs: service.updateStatus?.startedAtMs ?? 0,
+    },
+  )
 }

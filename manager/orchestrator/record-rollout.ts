@@ -24,10 +24,10 @@ import { isMeantToEnd } from '../start-order/condition.ts'
 import { isReconnecting } from '../store/node-status.ts'
 import { lacksRollout, rolloutOf } from '../store/rollout.ts'
 import { nameOf } from '../store/stack-objects.ts'
-import { hasProvedItself } from './fallback.ts'
 import { isNodeDead, isNodeOpen } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { configOf } from './update-config.ts'
+import { configOf } from '../../src/api/swarm/update-config.ts'
+import { hasPassed, isStalled } from './task-verdicts.ts'
 import { failingTasks } from './update-gates.ts'
 import { missedTimeout } from './update-progress.ts'
 import { explainUpdate } from './update-status.ts'
@@ -42,7 +42,7 @@ const UNPLACED_TIMEOUT_MS = 10_000
 /** A running rollout polls, because the start of a service's first tasks does not trigger the reconciler. */
 const RECHECK_MS = 5_000
 
-type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'taskId'>>
+type Ending = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'taskId'>>
 
 /**
  * Stores the rollout's outcome; call it last in a decision. A failure is final, but a service that recovers gets a new,
@@ -53,17 +53,17 @@ export function recordRollout(plan: ServicePlan): void {
   if (lacksRollout(plan.service)) plan.updateService({ ...plan.service, rollout: plan.newRollout() })
   const { rollout, updateStatus } = plan.service
   if (rollout === undefined || rollout.state === 'succeeded') return
-  const verdict = judge(plan, rollout)
-  if (rollout.state !== 'running' && verdict?.state !== 'succeeded') return
+  const ending = judge(plan, rollout)
+  if (rollout.state !== 'running' && ending?.state !== 'succeeded') return
   const attempt = rollout.state === 'running' ? rollout : plan.newRollout()
-  if (verdict !== undefined)
-    plan.updateService({ ...plan.service, rollout: { ...attempt, ...verdict, endedAtMs: plan.nowMs } })
+  if (ending !== undefined)
+    plan.updateService({ ...plan.service, rollout: { ...attempt, ...ending, endedAtMs: plan.nowMs } })
   else if (updateStatus?.pausedByUser !== true)
     plan.wakeAt(plan.nowMs + Math.min(RECHECK_MS, Math.max(500, configOf(plan.service).monitorMs)))
 }
 
 /** The rollout's outcome, or undefined while it is still running. */
-function judge(plan: ServicePlan, rollout: Outcome): Verdict | undefined {
+function judge(plan: ServicePlan, rollout: Outcome): Ending | undefined {
   const { service } = plan
   if (rollout.isRolledBack) return isRolling(service) ? undefined : { state: 'failed' }
   if (hasFailedUpdate(service)) return { state: 'failed', ...explainUpdate(plan, service.updateStatus?.message ?? '') }
@@ -73,7 +73,7 @@ function judge(plan: ServicePlan, rollout: Outcome): Verdict | undefined {
   // ratio.
   if (!mustComplete && !isRolling(service) && (service.updateStatus?.completedAtMs ?? 0) >= rollout.startedAtMs)
     return { state: 'succeeded' }
-  const unfinished = wantedSlots(plan).filter(tasks => !hasPassed(plan, tasks, mustComplete))
+  const unfinished = wantedSlots(plan).filter(tasks => !isSlotDone(plan, tasks, mustComplete))
   if (unfinished.length === 0 && !isRolling(service)) return { state: 'succeeded' }
   const failure = findFailure(plan, unfinished, rollout) ?? findStall(plan, unfinished.flat(), rollout, mustComplete)
   return failure && { state: 'failed', ...failure }
@@ -93,16 +93,16 @@ function wantedSlots(plan: ServicePlan): readonly (readonly Task[])[] {
     .map(({ tasks }) => tasks.filter(isCurrent))
 }
 
-function hasPassed(plan: ServicePlan, tasks: readonly Task[], mustComplete: boolean): boolean {
+function isSlotDone(plan: ServicePlan, tasks: readonly Task[], mustComplete: boolean): boolean {
   const last = tasks.at(-1)
   if (last !== undefined && stateOf(last) === 'complete' && isMeantToEnd(plan.service)) return true
   if (mustComplete) return false
   // Jobs and scheduled services skip the monitor period: the next run may replace a task before it is over.
   if (hasRuns(plan.service)) return tasks.some(isTaskHealthy)
-  return tasks.some(task => isTaskLive(task) && hasProvedItself(plan, task, configOf(plan.service).monitorMs))
+  return tasks.some(task => isTaskLive(task) && hasPassed(plan, task))
 }
 
-type Failure = Omit<Verdict, 'state'>
+type Failure = Omit<Ending, 'state'>
 
 function findFailure(
   plan: ServicePlan,
@@ -123,8 +123,7 @@ function findFailure(
     if (erring !== undefined) return explainUpdate(plan, `update waits ${dueToHttpErrors(erring)}`)
   }
   const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
-  // `initializing` is false, rather than absent, for a starting replica with data that is idle and unhealthy.
-  const unhealthy = live.find(({ status }) => status?.initializing === false)
+  const unhealthy = live.find(isStalled)
   if (unhealthy !== undefined) return taskFailure(unhealthy, 'keeps failing its health check')
   const isWaiting = unfinished.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
   const job = isWaiting ? plan.order?.failedJob : undefined

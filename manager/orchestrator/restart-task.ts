@@ -1,107 +1,101 @@
+/** Replaces a task that has ended or lost its place, and starts the replacement when its time has come. */
 import {
   DEFAULT_STOP_GRACE_PERIOD_MS,
   PREDECESSOR_STOP_LIMIT_MS,
   restartPolicyOf,
   stopGraceMsOf,
 } from '../../src/api/swarm/defaults.ts'
-import type { Task, TaskState } from '../../src/api/generated/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isJobMode, isTaskLive, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
-import { mayFinish } from './leave-node.ts'
-import { newTask } from './new-task.ts'
+import { newTask, successorByUpdate } from './new-task.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
 import { shouldRestart } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
+import type { StopReason } from './stop-gate.ts'
 
-/** Whether a desired task has ended, its volumes move, or it has to leave its node. */
-export function needsRestart(plan: ServicePlan, task: Task): boolean {
-  if (mayFinish(plan, task)) return false
-  if (task.eviction !== undefined) return true
+/** Why a desired task cannot go on as it is; undefined if it can. */
+export function endReasonOf(plan: ServicePlan, task: Task): StopReason | undefined {
+  if (isTerminal(stateOf(task))) return 'ended'
   const hold = plan.volumeHold(task)
-  if (hold !== undefined) return hold === 'stop'
-  return isTerminal(stateOf(task)) || (task.nodeId !== '' && isNodeLost(plan.node(task.nodeId)))
+  if (hold === 'stop') return 'volume-moves'
+  if (task.eviction !== undefined) return 'evicted'
+  if (hold === 'stay' || task.nodeId === '' || !isNodeLost(plan.node(task.nodeId))) return undefined
+  return isNodeDead(plan.node(task.nodeId)) ? 'node-lost' : 'node-drained'
 }
 
-/** Whether a failed replacement still waits for its restart delay: failing early must not shorten the delay. */
-export function isHeldBack(plan: ServicePlan, task: Task): boolean {
-  const held =
-    task.desiredState === 'ready' && plan.volumeHold(task) !== 'stop' && (task.restart?.notBeforeMs ?? 0) > plan.nowMs
-  if (held) plan.wakeAt(task.restart?.notBeforeMs ?? 0)
-  return held
+/** Until when a replacement that failed during its restart delay is left alone: failing must not shorten the delay. */
+export function backoffEndMs(task: Task, reason: StopReason): number {
+  return task.desiredState === 'ready' && reason !== 'volume-moves' ? (task.restart?.notBeforeMs ?? 0) : 0
+}
+
+export interface Ending {
+  readonly task: Task
+  readonly reason: StopReason
+  /** Whether the task was to take over from another, which its replacement then does. */
+  readonly isSuccessor: boolean
 }
 
 /**
- * Shuts `task` down and, if its restart policy asks for it, creates a replacement in its slot, which waits at `ready`
+ * Shuts a task down and, if its restart policy asks for it, creates a replacement in its slot, which waits at `ready`
  * for the restart delay.
- * @returns the replacement
  */
-export function restartTask(plan: ServicePlan, task: Task, slot: Slot): Task | undefined {
-  const isJob = isJobMode(serviceMode(plan.service))
-  plan.gate.stopNow(task)
+export function restartTask(plan: ServicePlan, slot: Slot, { task, reason, isSuccessor }: Ending): void {
+  plan.gate.stopNow(task, reason)
   // A stop for a move is no failure, so the restart policy neither forbids the replacement nor counts it.
-  const followsData = plan.volumeHold(task) === 'stop'
-  if (!followsData && !shouldRestart(task, slot.tasks, { isJob })) return undefined
+  const followsData = reason === 'volume-moves'
+  if (!followsData && !shouldRestart(task, slot.tasks, { isJob: isJobMode(serviceMode(plan.service)) })) return
+  const service = templateFor(plan, task)
+  // The restart delay is for a version that may crash again, not for the one that a rollback restores.
+  const isUndone = plan.service.updateStatus?.state === 'rollback-started' && plan.isDirty(task)
+  if (isUndone && reason === 'ended' && service === plan.service)
+    return plan.create(successorByUpdate(plan, slot, task, 'stop-first'))
   const node = plan.node(task.nodeId)
   const isNodeSilent = task.nodeId !== '' && isNodeDead(node)
   // The delay prevents a tight loop of failures. It does not apply to a task that lost its node (D-124).
-  const isMoved = followsData || node?.spec?.availability === 'drain' || (isNodeSilent && !isTerminal(stateOf(task)))
-  const notBeforeMs = plan.nowMs + (isMoved ? 0 : restartPolicyOf(task.spec?.restart).delayMs)
-  const besideSinceMs = hasRunningRival(plan, task, slot) ? task.restart?.besideSinceMs : undefined
-  const created = newTask({
-    id: plan.createId(),
-    service: templateFor(plan, task),
-    cluster: plan.cluster,
-    nowMs: plan.nowMs,
-    slot: task.slot,
-    nodeId: slot.nodeId,
-    desiredState: 'ready',
-    restart: {
-      predecessorId: task.id,
-      notBeforeMs,
-      byUpdate: false,
-      updateStartedAtMs: 0,
-      runningAtMs: 0,
-      waitForPredecessor: hasRunningRival(plan, task, slot)
-        ? task.restart?.waitForPredecessor === true
-        : !isTerminal(stateOf(task)) && !isNodeSilent,
-      ...(besideSinceMs !== undefined && { besideSinceMs }),
-      ...(followsData && { moveReason: 'it follows its volumes' }),
-    },
-    ...(task.jobIteration !== undefined && { jobIteration: task.jobIteration }),
-  })
-  plan.create(created)
-  plan.wakeAt(notBeforeMs)
-  return created
+  const isMoved = followsData || node?.spec?.availability === 'drain' || (isNodeSilent && reason !== 'ended')
+  const { waitForPredecessor = false, besideSinceMs } = task.restart ?? {}
+  plan.create(
+    newTask({
+      id: plan.createId(),
+      service,
+      cluster: plan.cluster,
+      nowMs: plan.nowMs,
+      slot: task.slot,
+      nodeId: slot.nodeId,
+      desiredState: 'ready',
+      restart: {
+        predecessorId: task.id,
+        notBeforeMs: plan.nowMs + (isMoved ? 0 : restartPolicyOf(task.spec?.restart).delayMs),
+        byUpdate: false,
+        updateStartedAtMs: 0,
+        runningAtMs: 0,
+        waitForPredecessor: isSuccessor
+          ? waitForPredecessor && task.desiredState === 'ready'
+          : reason !== 'ended' && !isNodeSilent,
+        ...(isSuccessor && besideSinceMs !== undefined && { besideSinceMs }),
+        ...(followsData && { moveReason: 'it follows its volumes' }),
+      },
+      ...(task.jobIteration !== undefined && { jobIteration: task.jobIteration }),
+    }),
+  )
 }
 
 /**
- * Starts a replacement once its restart delay is over, its predecessor has stopped (or had the time to), and the
- * services that it depends on are ready.
+ * Until when a replacement stays at `ready`: for its restart delay, and for its predecessor to stop. Infinity while it
+ * waits for the services that it depends on.
  */
-export function releaseTask(plan: ServicePlan, task: Task, slot: Slot): void {
-  if (task.desiredState !== 'ready' || isTerminal(stateOf(task))) return
-  if (task.restart?.waitForPredecessor === true && hasRunningRival(plan, task, slot)) return
-  const notBeforeMs = task.restart?.notBeforeMs ?? 0
-  if (notBeforeMs > plan.nowMs) return plan.wakeAt(notBeforeMs)
+export function holdEndMs(plan: ServicePlan, task: Task, slot: Slot): number {
+  const { notBeforeMs = 0, waitForPredecessor = false } = task.restart ?? {}
+  if (notBeforeMs > plan.nowMs) return notBeforeMs
   const limitMs = notBeforeMs + stopLimitMs(slot)
-  if (
-    task.restart?.waitForPredecessor === true &&
-    limitMs > plan.nowMs &&
-    slot.tasks.some(other => other.id !== task.id && isStopping(plan, plan.task(other.id) ?? other))
-  ) {
-    return plan.wakeAt(limitMs)
-  }
-  if (plan.order?.awaitedBy(task) !== undefined) return
-  const running: TaskState = isJobMode(serviceMode(plan.service)) ? 'complete' : 'running'
-  plan.desire(task, running)
+  if (waitForPredecessor && limitMs > plan.nowMs && slot.tasks.some(other => isStopping(plan, other))) return limitMs
+  return plan.order?.awaitedBy(task) === undefined ? notBeforeMs : Infinity
 }
 
-/** Whether the slot has another task that is still meant to run, or is about to restart. */
-function hasRunningRival(plan: ServicePlan, task: Task, slot: Slot): boolean {
-  const isRival = (other: Task | undefined): boolean =>
-    other?.desiredState === 'running' || (other?.desiredState === 'ready' && !other.restart?.waitForPredecessor)
-  return slot.live.some(({ id }) => id !== task.id && isRival(plan.task(id)))
+export function releaseTask(plan: ServicePlan, task: Task): void {
+  plan.desire(task, isJobMode(serviceMode(plan.service)) ? 'complete' : 'running')
 }
 
 function stopLimitMs({ tasks }: Slot): number {

@@ -9,7 +9,7 @@ import type { ServicePlan } from './service-plan.ts'
 import { freeSlots, type SlotData } from './slot-data.ts'
 import type { Slot } from './slots.ts'
 import { followsStop } from './stop-gate.ts'
-import { configOf } from './update-config.ts'
+import { configOf } from '../../src/api/swarm/update-config.ts'
 
 /**
  * Scales the number of occupied slots to the number of replicas.

@@ -3,6 +3,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Cluster, Node, Outcome, Service, Task, TaskState } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { checkRollback } from '../control/check-spec.ts'
 import { isMigration, migrationsUsing } from '../start-order/condition.ts'
@@ -14,9 +15,10 @@ import { withInheritedHostname } from '../store/replica-hostnames.ts'
 import { runningOutcome } from '../store/rollout.ts'
 import { respondersOf } from '../start-order/responders.ts'
 import { Fallback } from './fallback.ts'
+import { endReasonOf } from './restart-task.ts'
 import { slotData, type SlotData } from './slot-data.ts'
-import { groupSlots, type Slot } from './slots.ts'
-import { StopGate } from './stop-gate.ts'
+import { groupSlots, slotOf, type Slot } from './slots.ts'
+import { StopGate, type StopReason } from './stop-gate.ts'
 import { isTaskDirty, type PlainSpecs } from './task-dirty.ts'
 import { volumeHold } from './volume-hold.ts'
 
@@ -31,19 +33,26 @@ export const WRITES_PER_DECISION_MAX = 1_000
  * of decide().
  */
 export class ServicePlan {
+  /** The store without the planned writes. */
+  readonly view: StoreView
   readonly nowMs: number
   readonly createId: () => string
+  /** By reason: the ids of the serving tasks that this decision stops without the gate's consent. */
+  readonly forcedStops = new Map<StopReason, string[]>()
   /** Absent: the service depends on no other. */
   readonly order: StartOrder | undefined
   /** Some tasks are marked as waiting for other services. */
   readonly hasWaiting: boolean
   readonly #plainSpecs: PlainSpecs = new Map()
-  readonly #view: StoreView
   readonly #hooks: readonly AdmissionHooks[]
   readonly #tasks: Map<string, Task>
   readonly #writes = new Map<string, StoreWrite>()
   /** Cached until a task changes. */
   #slots: { readonly by: 'number' | 'node'; readonly slots: readonly Slot[] } | undefined
+  /** By taskSlotText(): the ids of the tasks that this decision creates. */
+  readonly #created = new Map<string, string[]>()
+  /** Cached results of isDirty(), until the spec changes. */
+  readonly #dirty = new Map<Task, boolean>()
   readonly #nodes = new Map<string, Node | undefined>()
   #service: Service
   #fallback: Fallback | undefined
@@ -60,7 +69,7 @@ export class ServicePlan {
     readonly nowMs: number
     readonly createId: () => string
   }) {
-    this.#view = options.view
+    this.view = options.view
     this.#hooks = options.hooks
     this.#service = options.service
     this.nowMs = options.nowMs
@@ -79,7 +88,7 @@ export class ServicePlan {
     return this.#service
   }
   get cluster(): Cluster | undefined {
-    return this.#view.cluster()
+    return this.view.cluster()
   }
   /** The old tasks that an update must not stop yet. */
   get fallback(): Fallback {
@@ -104,50 +113,58 @@ export class ServicePlan {
 
   /** Whether another service waits for this one to complete. */
   get isMigration(): boolean {
-    return (this.#isMigration ??= isMigration(this.#view, this.#service))
+    return (this.#isMigration ??= isMigration(this.view, this.#service))
   }
 
   get isJudgedByResponses(): boolean {
     if (!isMovingForward(this.#service)) return false
-    return (this.#hasResponders ??= respondersOf(this.#view, this.#service, new ServiceRoutes()).length > 0)
+    return (this.#hasResponders ??= respondersOf(this.view, this.#service, new ServiceRoutes()).length > 0)
   }
 
   /** See migrationsUsing(). */
   get migrations(): readonly Task[] {
-    return (this.#migrations ??= migrationsUsing(this.#view, this.#service.id))
+    return (this.#migrations ??= migrationsUsing(this.view, this.#service.id))
   }
 
   newRollout(): Outcome {
-    return runningOutcome(this.#view, this.nowMs)
+    return runningOutcome(this.view, this.nowMs)
   }
 
   node(id: string): Node | undefined {
-    if (!this.#nodes.has(id)) this.#nodes.set(id, this.#view.get('node', id))
+    if (!this.#nodes.has(id)) this.#nodes.set(id, this.view.get('node', id))
     return this.#nodes.get(id)
   }
 
   volumeHold(task: Task): ReturnType<typeof volumeHold> {
-    return volumeHold(this.#view, task)
+    return volumeHold(this.view, task)
   }
 
   slotData(): SlotData | undefined {
-    return slotData(this.#view, this.#service)
+    return slotData(this.view, this.#service)
   }
 
   /** Why the service cannot return to an earlier spec; undefined if it can. */
   rollbackFault(earlier: ServiceSpec | undefined): string | undefined {
-    return orReason(() => checkRollback(this.#view, this.#hooks, this.#service, earlier)) ?? undefined
+    return orReason(() => checkRollback(this.view, this.#hooks, this.#service, earlier)) ?? undefined
   }
 
   isDirty(task: Task): boolean {
-    return isTaskDirty(this.#service, task, this.node(task.nodeId), this.#plainSpecs)
+    let isDirty = this.#dirty.get(task)
+    isDirty ??= isTaskDirty(this.#service, task, this.node(task.nodeId), this.#plainSpecs)
+    if (task.specVersion !== this.#service.specVersion) this.#dirty.set(task, isDirty)
+    return isDirty
+  }
+
+  /** Whether a desired task has ended, its volumes move, or it has to leave its node. */
+  mustEnd(task: Task): boolean {
+    return endReasonOf(this, task) !== undefined
   }
 
   has(kind: 'secret' | 'config', id: string): boolean {
-    return this.#view.get(kind, id) !== undefined
+    return this.view.get(kind, id) !== undefined
   }
   nodes(): readonly Node[] {
-    return this.#view.list('node')
+    return this.view.list('node')
   }
   tasks(): Task[] {
     return [...this.#tasks.values()]
@@ -162,8 +179,21 @@ export class ServicePlan {
     return this.#slots.slots
   }
 
+  /** One slot with all planned writes. */
+  refresh({ number, nodeId, tasks }: Slot): Slot {
+    const ids = new Set([
+      ...tasks.map(({ id }) => id),
+      ...(this.#created.get(taskSlotText({ slot: number, nodeId })) ?? []),
+    ])
+    return slotOf(
+      [...ids].flatMap(id => this.#tasks.get(id) ?? []),
+      nodeId,
+    )
+  }
+
   create(made: Task): void {
     const task = withInheritedHostname(made, id => this.#tasks.get(id))
+    this.#created.set(taskSlotText(task), [...(this.#created.get(taskSlotText(task)) ?? []), task.id])
     this.#slots = undefined
     this.#tasks.set(task.id, task)
     this.#writes.set(task.id, { action: 'create', kind: 'task', object: task })
@@ -190,6 +220,7 @@ export class ServicePlan {
   }
 
   updateService(service: Service): void {
+    if (service.spec !== this.#service.spec) this.#dirty.clear()
     this.#service = service
     this.#writes.set(service.id, { action: 'update', kind: 'service', object: service })
   }
@@ -208,6 +239,10 @@ export class ServicePlan {
   decision(): Decision {
     const writes = [...this.#writes.values()]
     const wakeAtMs = this.isFull ? this.nowMs : Math.min(this.#wakeAtMs, this.order?.lookAgainMs ?? Infinity)
-    return wakeAtMs === Infinity ? { writes } : { writes, wakeAtMs }
+    const notes = [...this.forcedStops].map(([reason, ids]) => ({
+      message: 'stopped serving tasks',
+      fields: { service: this.#service.spec?.annotations?.name, reason, count: ids.length, first: ids[0] },
+    }))
+    return { writes, ...(wakeAtMs !== Infinity && { wakeAtMs }), ...(notes.length > 0 && { notes }) }
   }
 }

@@ -1,6 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import { fetchKey } from '../../src/api/swarm/next-images.ts'
 import {
   hasStopped,
   isAtLeast,
@@ -28,6 +29,7 @@ import { reconcileReplicatedJob } from './replicated-job.ts'
 import { followUpdates, markWaiting } from './start-in-order.ts'
 import { ServicePlan, WRITES_PER_DECISION_MAX } from './service-plan.ts'
 import { followsStop } from './stop-gate.ts'
+import { recordVerdicts } from './task-verdicts.ts'
 import { tasksOfMove } from './volume-hold.ts'
 
 /** Cached, because thousands of nodes change after an election. */
@@ -102,6 +104,7 @@ export class ServiceReconciler implements Reconciler {
     if (service === undefined) return retireTasks(view.tasksOfService(key))
     const plan = new ServicePlan({ view, service, nowMs, createId: this.#createId, hooks: this.#hooks })
     followUpdates(plan)
+    recordVerdicts(plan)
     reconcile(plan)
     markWaiting(plan)
     recordRollout(plan)
@@ -170,7 +173,7 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   if ((old.volumes === undefined) !== (task.volumes === undefined)) return true
   if (task.restart?.excludesPredecessor === true && old.restart?.excludesPredecessor !== true) return true
   if (task.status?.initializing !== old.status?.initializing) return true
-  if (task.status?.fetched?.specVersion !== old.status?.fetched?.specVersion) return true
+  if (fetchKey(task.status?.fetched) !== fetchKey(old.status?.fetched)) return true
   if (task.waitsFor !== old.waitsFor && wasUpdated(view.get('service', task.serviceId))) return true
   if (task.eviction?.reason !== old.eviction?.reason) return true
   if (task.restart !== undefined && isUnplaced(task) !== isUnplaced(old)) return true

@@ -1,5 +1,6 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { occupiesSlot } from '../../src/api/swarm/task-state.ts'
+import type { ServicePlan } from './service-plan.ts'
 
 /**
  * Tasks that share a slot: those of one service with the same number, or on the same node. Tasks to be removed do not
@@ -12,7 +13,7 @@ export interface Slot {
   /** Oldest first. */
   readonly tasks: readonly Task[]
   /**
-   * Tasks with desired state up to running, oldest first. More than one only while a start-first update replaces one.
+   * Tasks with desired state up to running, oldest first. More than one only while one replaces another.
    */
   readonly live: readonly Task[]
 }
@@ -30,7 +31,7 @@ export function groupSlots(tasks: Iterable<Task>, by: 'number' | 'node'): Slot[]
   return [...groups].map(([key, group]) => slotOf(group, by === 'node' ? String(key) : '')).sort(compareSlots)
 }
 
-function slotOf(group: Task[], nodeId: string): Slot {
+export function slotOf(group: Task[], nodeId: string): Slot {
   const tasks = group.length === 1 ? group : group.sort(compareAge)
   return {
     number: tasks[0]?.slot ?? 0,
@@ -59,4 +60,19 @@ function compareAge(a: Task, b: Task): number {
 
 export function youngest(slot: Slot): Task | undefined {
   return slot.tasks.at(-1)
+}
+
+/** The slot's live task of the service's present version. */
+export function currentTaskOf(plan: ServicePlan, { live }: Slot): Task | undefined {
+  return live.findLast(task => !plan.isDirty(task))
+}
+
+/** Whether a live task of the slot has an earlier version, or else its last task had one. */
+export function hasOutdatedTask(plan: ServicePlan, { live, tasks }: Slot): boolean {
+  return (live.length > 0 ? live : tasks.slice(-1)).some(task => plan.isDirty(task))
+}
+
+/** Whether the slot is on a paused node, where a global service neither restarts nor updates its task. */
+export function isPaused(plan: ServicePlan, { nodeId }: Slot): boolean {
+  return nodeId !== '' && plan.node(nodeId)?.spec?.availability === 'pause'
 }

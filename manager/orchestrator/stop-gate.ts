@@ -3,10 +3,10 @@ import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import {
   hasStopped,
   isAtLeast,
+  isTaskDesired,
   isTaskHealthy,
   isTaskServing,
   occupiesNode,
-  occupiesSlot,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
@@ -15,10 +15,36 @@ import { hasLastGoodSpec } from './fallback.ts'
 import { isNodeOpen } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
-import { configOf, isScheduledRun } from './update-config.ts'
+import { configOf, isScheduledRun } from '../../src/api/swarm/update-config.ts'
 
 /** A drain polls while it waits for a slot's first task, whose start does not trigger the reconciler. */
 const RECHECK_MS = 2_000
+
+/** Why a task stops without the gate's consent. In each case, waiting would not help. */
+export type StopReason =
+  /** It has exited or was rejected. */
+  | 'ended'
+  /** Its slot has a better task, or the handover that it was made for is off. */
+  | 'superseded'
+  | 'scaled-down'
+  | 'volume-moves'
+  | 'node-lost'
+  /** With these two, only a task that does not serve, or cannot have a successor beside it, stops at once. */
+  | 'node-drained'
+  | 'evicted'
+  /** A drain or an eviction has waited for its successor long enough. */
+  | 'deadline'
+
+/** The gate's answer if a task has to stay. */
+export interface Refusal {
+  /**
+   * `preparing`: its successor cannot take over yet. `queued`: `parallelism` other slots are down. `kept`: the service
+   * needs it to fall back on.
+   */
+  readonly name: 'preparing' | 'queued' | 'kept'
+  /** When to ask again even if no task has changed, or Infinity. */
+  readonly untilMs: number
+}
 
 /**
  * The only way for the orchestrator to stop a task. Updates, drains, node labels, scaling and rebalancing ask, and are
@@ -33,28 +59,35 @@ export class StopGate {
   }
 
   /**
-   * Stops a task if the service can spare it, and its successor either serves, or is ready to start but cannot run
-   * beside it.
-   * @returns whether the task has been told to stop, now or earlier
+   * Undefined if the task may stop for its successor: the service can spare it, and the successor either serves, or is
+   * ready to start but cannot run beside it.
    */
-  stopFor(task: Task, successor: Task): boolean {
-    const plan = this.#plan
-    if (!occupiesSlot(plan.task(task.id) ?? task)) return true
-    const isUpdate = plan.isDirty(task) && !plan.isDirty(successor)
+  refusal(task: Task, successor: Task): Refusal | undefined {
     const leavesGap = !isTaskServing(successor)
-    const isNeededLastGoodTask = !leavesGap && plan.fallback.isNeeded && hasLastGoodSpec(plan, task)
-    const risksFallback = isUpdate && !isScheduledRun(plan.service) && (plan.fallback.has(task) || isNeededLastGoodTask)
-    if (leavesGap && !this.#mayLeaveGap(task, successor, isUpdate)) return false
-    if (risksFallback && !this.#mayRiskFallback(task, leavesGap)) return false
-    if (risksFallback) this.#count().onTrial++
-    if (leavesGap && isTaskHealthy(task)) this.#count().interrupted++
-    this.stopNow(task)
-    const next = plan.task(successor.id) ?? successor
+    const refusal = leavesGap ? this.#refuseGap(task, successor) : undefined
+    if (refusal !== undefined || !this.#risksFallback(task, successor)) return refusal
+    return this.#mayRiskFallback(task, leavesGap) ? undefined : { name: 'kept', untilMs: Infinity }
+  }
+
+  /** Stops a task for which refusal() has none. */
+  handOver(task: Task, successor: Task): void {
+    const plan = this.#plan
+    if (this.#risksFallback(task, successor)) this.#count().onTrial++
+    if (!isTaskServing(successor) && isTaskHealthy(task)) this.#count().interrupted++
+    plan.desire(task, 'shutdown')
     // Reset `notBeforeMs`: it starts the time limits for the old task to stop, and for holding requests until the
     // successor serves.
-    if (next.restart?.waitForPredecessor === true && next.restart.notBeforeMs < plan.nowMs)
-      plan.update({ ...next, restart: { ...next.restart, notBeforeMs: plan.nowMs } })
-    return true
+    if (successor.restart?.waitForPredecessor === true && successor.restart.notBeforeMs < plan.nowMs)
+      plan.update({ ...successor, restart: { ...successor.restart, notBeforeMs: plan.nowMs } })
+  }
+
+  /**
+   * Whether the task is the last to fall back on, and so must not make room for its successor. A single replica must.
+   * @param outgoing the ids of tasks that are about to stop
+   */
+  mustKeep(task: Task, outgoing?: ReadonlySet<string>): boolean {
+    const { service, fallback } = this.#plan
+    return !isScheduledRun(service) && !fallback.mayStop(task, outgoing) && this.#count().total > 1
   }
 
   /**
@@ -68,52 +101,71 @@ export class StopGate {
     const needed = lastWith(task => isTaskHealthy(task) && plan.fallback.has(task)) ?? lastWith(isTaskHealthy)
     for (const slot of surplus)
       if (!plan.isFull && (slot !== needed || kept.length === 0 || plan.service.schedule !== undefined))
-        this.removeNow(slot.tasks)
+        this.removeNow(slot.tasks, 'scaled-down')
   }
 
-  /**
-   * Stops a task unconditionally, when waiting would not help: it has ended or does not serve, its slot has a better
-   * task, its node or data is gone, or its deadline has passed.
-   */
-  stopNow(task: Task): void {
+  /** Stops a task unconditionally. The manager's log has the reason if the task was serving. */
+  stopNow(task: Task, reason: StopReason): void {
+    this.#note(task, reason)
     this.#plan.desire(task, 'shutdown')
   }
 
   /** Like stopNow(), but the tasks leave no history, and their slot is free at once. */
-  removeNow(tasks: readonly Task[]): void {
+  removeNow(tasks: readonly Task[], reason: StopReason): void {
     for (const task of tasks) {
+      this.#note(task, reason)
       if (hasStopped(task)) this.#plan.remove(task)
       else this.#plan.desire(task, 'remove')
     }
   }
 
-  #mayLeaveGap(task: Task, successor: Task, isUpdate: boolean): boolean {
+  #note(task: Task, reason: StopReason): void {
+    if (!isTaskServing(task) || !isTaskDesired(task)) return
+    const { forcedStops } = this.#plan
+    const ids = forcedStops.get(reason) ?? []
+    forcedStops.set(reason, ids)
+    ids.push(task.id)
+  }
+
+  #refuseGap(task: Task, successor: Task): Refusal | undefined {
     const plan = this.#plan
-    if (!followsStop(successor)) return false
+    const isUpdate = this.#isUpdate(task, successor)
     const { parallelism, maxFailureRatio } = configOf(plan.service)
     // An update need not wait if it tolerates all failures, or if the old task is a scheduled run, which serves no
     // traffic.
-    if (isUpdate && (maxFailureRatio >= 1 || hasRuns(plan.service))) return true
-    if (!this.#isPrepared(successor, task)) return false
-    if (!isTaskHealthy(task) || parallelism === 0 || (isUpdate && isScheduledRun(plan.service))) return true
+    if (waitsForStop(successor) && isUpdate && (maxFailureRatio >= 1 || hasRuns(plan.service))) return undefined
+    if (!waitsForStop(successor) || !this.#isPrepared(successor, task)) return { name: 'preparing', untilMs: Infinity }
+    if (!isTaskHealthy(task) || parallelism === 0 || (isUpdate && isScheduledRun(plan.service))) return undefined
     // Broken replicas hold up a drain, but not the update that may fix them.
-    const { interrupted, broken } = this.#count()
-    if (!isUpdate && broken > 0) plan.wakeAt(plan.nowMs + RECHECK_MS)
-    return interrupted + (isUpdate ? 0 : broken) < parallelism
+    const broken = isUpdate ? 0 : this.#count().broken
+    if (this.#count().interrupted + broken < parallelism) return undefined
+    return { name: 'queued', untilMs: broken > 0 ? plan.nowMs + RECHECK_MS : Infinity }
   }
 
   /** Whether the successor has its place and its image, so that only `task` keeps it from starting. */
   #isPrepared(successor: Task, task: Task): boolean {
     const plan = this.#plan
-    const { notBeforeMs = 0, excludesPredecessor = false } = successor.restart ?? {}
-    if (notBeforeMs > plan.nowMs) plan.wakeAt(notBeforeMs)
-    if (notBeforeMs > plan.nowMs || plan.order?.awaitedBy(successor) !== undefined) return false
+    if ((successor.restart?.notBeforeMs ?? 0) > plan.nowMs || plan.order?.awaitedBy(successor) !== undefined)
+      return false
     if (occupiesNode(successor))
       return isAtLeast(stateOf(successor), 'ready') || this.#count().nodesWithVersion.has(versionOnNode(successor))
-    // If the subnet is full, the successor can get an IP address only once the old task has ended.
-    const needsAddress = lacksAddress(successor) && isSameData(successor.spec?.networks, task.spec?.networks)
-    const inheritsPlace = needsAddress || (excludesPredecessor && stateOf(successor) === 'pending')
+    // If the subnet is full, the successor gets the old task's addresses only on the same networks.
+    const inheritsPlace =
+      needsPlaceOfPredecessor(successor) &&
+      (stateOf(successor) === 'pending' || isSameData(successor.spec?.networks, task.spec?.networks))
     return inheritsPlace && (plan.isDirty(successor) || nextImageOf(plan, task) === 'present')
+  }
+
+  #isUpdate(task: Task, successor: Task): boolean {
+    return this.#plan.isDirty(task) && !this.#plan.isDirty(successor)
+  }
+
+  #risksFallback(task: Task, successor: Task): boolean {
+    const plan = this.#plan
+    if (!this.#isUpdate(task, successor) || isScheduledRun(plan.service)) return false
+    return (
+      plan.fallback.has(task) || (isTaskServing(successor) && plan.fallback.isNeeded && hasLastGoodSpec(plan, task))
+    )
   }
 
   /**
@@ -173,6 +225,14 @@ export function followsStop({ restart }: Task): boolean {
   return restart?.waitForPredecessor === true || restart?.excludesPredecessor === true
 }
 
-export function lacksAddress(task: Task): boolean {
-  return stateOf(task) === 'new' && Boolean(task.status?.err)
+/** Whether the task still waits for that stop. */
+export function waitsForStop(task: Task): boolean {
+  if (task.restart?.waitForPredecessor === true) return task.desiredState === 'ready'
+  return followsStop(task) && stateOf(task) === 'pending'
+}
+
+/** Whether the task can get a node, or an address in a full subnet, only once its predecessor has ended. */
+export function needsPlaceOfPredecessor(task: Task): boolean {
+  if (stateOf(task) === 'new') return Boolean(task.status?.err) && task.restart?.waitForPredecessor === true
+  return stateOf(task) === 'pending' && task.restart?.excludesPredecessor === true
 }

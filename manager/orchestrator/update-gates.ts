@@ -1,12 +1,11 @@
 /** Conditions other than task states that hold up an update: HTTP error rates, and a pause requested by label. */
 import { isMovingForward } from '../../src/api/swarm/update-state.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { FailingTask, Task } from '../../src/api/generated/objects.ts'
+import type { FailingTask } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
-import { dueToHttpErrors, plannedPause } from '../../src/api/swarm/update-messages.ts'
-import type { UpdateSlot } from './failed-slots.ts'
+import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { monitorMsOf } from './update-status.ts'
+import { currentTaskOf, hasOutdatedTask, type Slot } from './slots.ts'
 
 /** Time for the first new tasks to get requests, and for the nodes to report on them. */
 const FIRST_RESPONSES_MS = 3_000
@@ -49,30 +48,10 @@ function isErrorRateChecked(plan: ServicePlan): boolean {
  * The number of slots that the update may still replace before the pause that the service's label requests; Infinity if
  * no pause is ahead.
  */
-export function slotsBeforePause({ service }: ServicePlan, updateSlots: readonly UpdateSlot[]): number {
+export function slotsBeforePause(plan: ServicePlan, slots: readonly Slot[]): number {
+  const { service } = plan
   if (!isMovingForward(service) || service.updateStatus?.isPastPause === true) return Infinity
   const { pauseAfter } = updateLabelsOf(service.spec?.annotations)
-  return pauseAfter === 0
-    ? Infinity
-    : Math.max(0, pauseAfter - updateSlots.filter(({ clean }) => clean.length > 0).length)
-}
-
-/**
- * Pauses the update as the service's label requests, but only once the new tasks have passed the monitor period, so
- * that an early crash fails the update instead.
- */
-export function pauseAsAsked(
-  plan: ServicePlan,
-  { own, slots, left }: { readonly own: readonly Task[]; readonly slots: number; readonly left: number },
-  config: EffectiveUpdateConfig,
-): void {
-  const status = plan.service.updateStatus
-  const atMs = own.reduce((last, task) => Math.max(last, task.restart?.runningAtMs ?? 0), 0) + monitorMsOf(config)
-  if (status === undefined) return
-  if (atMs > plan.nowMs) return plan.wakeAt(atMs)
-  const message = plannedPause(slots - left, slots)
-  plan.updateService({
-    ...plan.service,
-    updateStatus: { ...status, state: 'paused', message, pausedByUser: true, isPastPause: true },
-  })
+  const isReached = (slot: Slot): boolean => currentTaskOf(plan, slot) !== undefined || !hasOutdatedTask(plan, slot)
+  return pauseAfter === 0 ? Infinity : Math.max(0, pauseAfter - slots.filter(isReached).length)
 }

@@ -1,9 +1,10 @@
-/** How an update ends without a failed task: it completes, or it misses its progress deadline. */
-import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
-import { NS_PER_MS, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+/** How an update ends without exceeding its failure ratio: it completes, pauses as asked, or cannot go on. */
+import { hasUnfinishedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
+import { NS_PER_MS } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
-import type { Task } from '../../src/api/generated/objects.ts'
+import type { Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import {
+  hasEndedByItself,
   hasFailedByItself,
   isAtMost,
   isInitializing,
@@ -12,31 +13,52 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
-import { dueToStall, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { configOf, watchMsOf } from '../../src/api/swarm/update-config.ts'
+import {
+  dueToFailure,
+  dueToStall,
+  httpErrorsIn,
+  obstacleIn,
+  plannedPause,
+  stallIn,
+} from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
-import type { UpdateSlot } from './failed-slots.ts'
-import { hasProvedItself, reportsSinceMs } from './fallback.ts'
+import { reportsSinceMs, servingSinceMs } from '../store/verdict.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { configOf } from './update-config.ts'
-import { act, monitorMsOf } from './update-status.ts'
+import type { WaitingSlot } from './slot-steps.ts'
+import { currentTaskOf, hasOutdatedTask } from './slots.ts'
+import { hasPassed } from './task-verdicts.ts'
+import { failuresIn, isOnTrial } from './update-failures.ts'
+import { slotsBeforePause } from './update-gates.ts'
+import { failUpdate, isAccepted, ownTasks } from './update-status.ts'
 
-/**
- * Completes an update that has replaced all slots, once each of them has run the new spec for the monitor period.
- * @param tolerated slots whose failures the failure ratio allows, or that a user has accepted
- */
-export function complete(
-  plan: ServicePlan,
-  updateSlots: readonly UpdateSlot[],
-  tolerated: ReadonlySet<UpdateSlot>,
-  config: EffectiveUpdateConfig,
-): void {
-  const { updateStatus, lastGood: _, ...service } = plan.service
-  if (updateStatus === undefined) return
-  const status = { ...updateStatus, allReplacedAtMs: updateStatus.allReplacedAtMs || plan.nowMs }
-  const unfinished = updateSlots.filter(slot => !isSlotDone(plan, slot, monitorMsOf(config)))
-  const isFailing = (slot: UpdateSlot): boolean => tolerated.has(slot) && !slot.clean.some(isTaskServing)
-  if (unfinished.length > 0 && (unfinished.length === updateSlots.length || !unfinished.every(isFailing))) {
-    if (updateStatus.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
+/** Ends a running update that has nothing under way, if it has come to an end. */
+export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[]): void {
+  const status = plan.service.updateStatus
+  if (status === undefined) return
+  const left = slots.filter(
+    slot => slot.state.name !== 'tried' && hasOutdatedTask(plan, slot) && !currentTaskOf(plan, slot),
+  )
+  if (left.length === 0) return complete(plan, status, slots)
+  if (left.some(({ state }) => !plan.fallback.mayStop(state.task)) && !slots.some(slot => isOnTrial(plan, slot)))
+    failIfHopeless(plan, status)
+  if (!isRolling(plan.service) || slots.some(({ live }) => live.length > 1)) return
+  // The pause comes only after the new tasks have been watched, so that an early crash fails the update instead.
+  if (slotsBeforePause(plan, slots) > 0 || plan.waitsUntil(watchEndMs(plan))) return
+  const message = plannedPause(slots.length - left.length, slots.length)
+  const updateStatus = { ...status, state: 'paused', message, pausedByUser: true, isPastPause: true } as const
+  plan.updateService({ ...plan.service, updateStatus })
+}
+
+/** Completes an update that has reached all slots, once each has passed, or has a failure that is tolerated. */
+function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly WaitingSlot[]): void {
+  const status = { ...before, allReplacedAtMs: before.allReplacedAtMs || plan.nowMs }
+  const unfinished = slots.filter(slot => !isSlotDone(plan, slot))
+  const isTolerated = (slot: WaitingSlot): boolean =>
+    failuresIn(plan, slot).length > 0 && !isTaskServing(currentTaskOf(plan, slot) ?? {})
+  const isAnyLeft = unfinished.length > 0 && (unfinished.length === slots.length || !unfinished.every(isTolerated))
+  if (isAnyLeft || plan.waitsUntil(watchEndMs(plan))) {
+    if (before.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
     return
   }
   const isRollback = status.state === 'rollback-started'
@@ -48,16 +70,23 @@ export function complete(
     .filter(task => occupiesSlot(task) && plan.isDirty(task) && isOnPausedNode(plan, task)).length
   const message = [
     isRollback ? 'rollback completed' : 'update completed',
-    ...(unfinished.length > 0
-      ? [`the failure of ${unfinished.length} of ${updateSlots.length} tasks was tolerated`]
-      : []),
+    ...(unfinished.length > 0 ? [`the failure of ${unfinished.length} of ${slots.length} tasks was tolerated`] : []),
     ...(skipped > 0 ? [`tasks on paused nodes (${skipped}) are replaced once those are active`] : []),
     ...(keepsReason ? [status.message] : []),
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.
-  const proved = updateSlots.length > 0 ? service : plan.service
-  plan.updateService({ ...proved, updateStatus: { ...status, state, message, completedAtMs: plan.nowMs } })
+  const { lastGood: _, ...proven } = plan.service
+  const updateStatus = { ...status, state, message, completedAtMs: plan.nowMs } as const
+  plan.updateService({ ...(slots.length > 0 ? proven : plan.service), updateStatus })
+}
+
+/** Until when the end of one of the update's serving tasks would count as a failure. */
+function watchEndMs(plan: ServicePlan): number {
+  const sinceMs = ownTasks(plan)
+    .filter(task => occupiesSlot(task) && isTaskServing(task))
+    .reduce((lastMs, task) => Math.max(lastMs, servingSinceMs(task) ?? 0), 0)
+  return sinceMs + watchMsOf(configOf(plan.service))
 }
 
 /** Updates of global services skip paused nodes, as in Docker. */
@@ -65,21 +94,30 @@ function isOnPausedNode(plan: ServicePlan, { nodeId }: Task): boolean {
   return plan.node(nodeId)?.spec?.availability === 'pause'
 }
 
-function isSlotDone(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, monitorMs: number): boolean {
-  if (dirty.length > 0) return false
-  const hasFinished = (task: Task): boolean => !occupiesSlot(task) && stateOf(task) === 'complete'
-  return (
-    clean.some(task => hasFinished(task) && task.restart?.byUpdate !== true) ||
-    slot.tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, monitorMs))
-  )
+function isSlotDone(plan: ServicePlan, slot: WaitingSlot): boolean {
+  if (hasOutdatedTask(plan, slot)) return false
+  const { name, task } = slot.state
+  const hasFinished = name === 'finished' && stateOf(task) === 'complete' && task.restart?.byUpdate !== true
+  return hasFinished || slot.tasks.some(each => !plan.isDirty(each) && hasPassed(plan, each))
 }
 
-/** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has run well. */
-export function acceptWithoutUpdate(plan: ServicePlan, updateSlots: readonly UpdateSlot[]): void {
+/**
+ * An update whose failures were all tolerated has only the last old task left, which must not stop. It fails when a
+ * restarted task fails again, rather than at its progress deadline.
+ */
+function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus): void {
+  const { failureAction } = configOf(plan.service)
+  const isRetry = (task: Task): boolean =>
+    task.restart?.byUpdate === false && (task.meta?.createdAtMs ?? 0) >= startedAtMs && !plan.isDirty(task)
+  const again = plan.tasks().findLast(task => hasEndedByItself(task) && isRetry(task) && !isAccepted(plan, task))
+  if (again !== undefined && failureAction !== 'continue') failUpdate(plan, failureAction, dueToFailure(again))
+}
+
+/** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */
+export function acceptWithoutUpdate(plan: ServicePlan, slots: readonly WaitingSlot[]): void {
   const { lastGood, ...service } = plan.service
   if (lastGood === undefined || hasUnfinishedUpdate(service)) return
-  const { monitorMs } = configOf(service)
-  if (haveSameTasks(lastGood.spec, service.spec) || updateSlots.some(slot => isSlotDone(plan, slot, monitorMs)))
+  if (haveSameTasks(lastGood.spec, service.spec) || slots.some(slot => isSlotDone(plan, slot)))
     plan.updateService(service)
 }
 
@@ -88,27 +126,25 @@ export function acceptWithoutUpdate(plan: ServicePlan, updateSlots: readonly Upd
  * initialising its data has no deadline.
  * @param awaited the other services that the update waits for
  */
-export function enforceDeadline(
-  plan: ServicePlan,
-  updateSlots: readonly UpdateSlot[],
-  updateTasks: readonly Task[],
-  awaited: string | undefined,
-): void {
+export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[], awaited: string | undefined): void {
   const status = plan.service.updateStatus
-  if (status === undefined || updateSlots.some(({ clean }) => clean.some(isInitializing))) return
-  const late = updateSlots.find(({ clean }) => clean.length > 0 && !clean.some(isTaskServing))
-  const task = late?.clean.at(-1)
-  const progressMs = updateTasks.reduce(
-    (ms, { meta, restart }) =>
-      Math.max(ms, meta?.createdAtMs || plan.nowMs, restart?.notBeforeMs ?? 0, restart?.runningAtMs ?? 0),
-    Math.max(status.startedAtMs, status.progressAtMs ?? 0, task === undefined ? 0 : reportsSinceMs(plan, task)),
+  const starting = slots.flatMap(slot => {
+    const task = currentTaskOf(plan, slot)
+    return task === undefined || isTaskServing(task) ? [] : { slot, task }
+  })
+  if (status === undefined || starting.some(({ task }) => isInitializing(task))) return
+  const [late] = starting
+  const progressMs = ownTasks(plan).reduce(
+    (ms, task) =>
+      Math.max(ms, task.meta?.createdAtMs || plan.nowMs, task.restart?.notBeforeMs ?? 0, servingSinceMs(task) ?? 0),
+    Math.max(status.startedAtMs, status.progressAtMs ?? 0, late ? reportsSinceMs(plan.view, late.task, plan.nowMs) : 0),
   )
   const timeout = missedTimeout(plan, progressMs)
   if (timeout === undefined) return
-  const blocker = late && task && { taskId: task.id, state: describeBlocker(plan, late, task) }
+  const blocker = late && { taskId: late.task.id, state: describeBlocker(plan, late.slot, late.task) }
   const because =
     awaited === undefined ? dueToStall(timeout, blocker) : dueToStall(`${timeout} of waiting for ${awaited}`)
-  act(plan, configOf(plan.service).failureAction, because)
+  failUpdate(plan, configOf(plan.service).failureAction, because)
 }
 
 /**
@@ -123,12 +159,13 @@ export function missedTimeout(plan: ServicePlan, progressMs: number): string | u
   if (progressTimeoutMs === 0) return undefined
   const startPeriodNs = spec?.task?.container?.healthcheck?.startPeriodNs ?? 0
   const graceNs = Math.max(...[spec, previousSpec].map(each => each?.task?.container?.stopGracePeriodNs ?? 0))
-  const allowedMs = progressTimeoutMs + monitorMsOf(configOf(plan.service)) + (startPeriodNs + graceNs) / NS_PER_MS
+  const allowedMs = progressTimeoutMs + watchMsOf(configOf(plan.service)) + (startPeriodNs + graceNs) / NS_PER_MS
   const isEarly = plan.waitsUntil(Math.max(progressMs, busyMs) + allowedMs)
   return isEarly ? undefined : goDuration(progressTimeoutMs * NS_PER_MS)
 }
 
-function describeBlocker(plan: ServicePlan, { slot }: UpdateSlot, task: Task): string {
+function describeBlocker(plan: ServicePlan, slot: WaitingSlot, task: Task): string {
   if (slot.tasks.some(each => hasFailedByItself(each) && !plan.isDirty(each))) return 'keeps failing'
+  if (slot.state.name === 'queued') return 'waits for other replicas to serve again'
   return isAtMost(stateOf(task), 'pending') ? 'has not been placed on a node' : `is still ${stateOf(task)}`
 }

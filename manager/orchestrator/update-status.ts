@@ -1,12 +1,9 @@
 import type { FailureAction } from '../../src/api/generated/specs.ts'
-import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Outcome, Service, Task, UpdateState, UpdateStatus } from '../../src/api/generated/objects.ts'
-import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
-import { isComposeService } from '../../src/api/swarm/stack.ts'
-import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { failureIn, isWaitForImage, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { isRolling } from '../../src/api/swarm/update-state.ts'
 import { lacksRollout } from '../store/rollout.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -28,16 +25,22 @@ export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
       })
     return
   }
-  const isRolling = status.state === 'updating' || status.state === 'rollback-started'
-  if (isRolling && status.dirtySlotsTotal === 0 && dirtySlots > 0) {
+  if (isRolling(plan.service) && status.dirtySlotsTotal === 0 && dirtySlots > 0) {
     setStatus(plan, { ...status, startedAtMs: status.startedAtMs || plan.nowMs, dirtySlotsTotal: dirtySlots })
   }
 }
 
-/** Shows in the status what the update waits for, if anything. Its progress deadline starts again after a pull. */
-export function noteWait(plan: ServicePlan, message = IN_PROGRESS): void {
+/**
+ * Shows in the status what the update waits for, if anything. Its progress deadline starts again after a pull. The
+ * message of a rollback keeps its cause, and adds only the `services` that it waits for.
+ */
+export function noteWait(plan: ServicePlan, wait: string | undefined, services: string | undefined): void {
   const status = plan.service.updateStatus
-  if (status?.state !== 'updating' || status.message === message) return
+  if (status === undefined || !isRolling(plan.service)) return
+  const [cause = ''] = status.message.split(ROLLBACK_WAITS)
+  const ofRollback = services === undefined ? cause : `${cause}${ROLLBACK_WAITS}${services}`
+  const message = status.state === 'updating' ? (wait ?? IN_PROGRESS) : ofRollback
+  if (status.message === message) return
   setStatus(plan, {
     ...status,
     message,
@@ -45,20 +48,11 @@ export function noteWait(plan: ServicePlan, message = IN_PROGRESS): void {
   })
 }
 
-/** Like noteWait(), for a rollback that waits for other services. Its message keeps the cause of the rollback. */
-export function noteRollbackWait(plan: ServicePlan, services: string | undefined): void {
-  const status = plan.service.updateStatus
-  if (status?.state !== 'rollback-started') return
-  const [cause = ''] = status.message.split(ROLLBACK_WAITS)
-  const message = services === undefined ? cause : `${cause}${ROLLBACK_WAITS}${services}`
-  if (status.message !== message) setStatus(plan, { ...status, message })
-}
-
 /**
  * Pauses or rolls back an update that has failed. A rollback is never rolled back, and without a good spec to return
  * to, or with one that an update would be refused for, the update is paused.
  */
-export function act(plan: ServicePlan, action: FailureAction, because: string): void {
+export function failUpdate(plan: ServicePlan, action: FailureAction, because: string): void {
   const isRollback = plan.service.updateStatus?.state === 'rollback-started'
   if (isRollback) setState(plan, 'rollback-paused', `rollback paused ${because}`)
   else if (action !== 'rollback') setState(plan, 'paused', `update paused ${because}`)
@@ -95,7 +89,8 @@ function rollBack(plan: ServicePlan, because: string): void {
 /** Adds the error of the blamed task to the message of a failed update, since the task may soon be deleted. */
 export function explainUpdate(plan: ServicePlan, message: string): Pick<Outcome, 'reason' | 'taskId'> {
   const taskId = (failureIn(message) ?? stallIn(message))?.taskId ?? ''
-  const error = plan.task(taskId)?.status?.err
+  const { err, initializing } = plan.task(taskId)?.status ?? {}
+  const error = err || (initializing === false && 'it keeps failing its health check')
   return { reason: error ? `${message}: ${error}` : message, taskId }
 }
 
@@ -108,32 +103,17 @@ function setStatus(plan: ServicePlan, updateStatus: UpdateStatus): void {
   plan.updateService({ ...plan.service, updateStatus })
 }
 
-/** Time that failures are watched for: the monitor period, or the update delay if that is longer. */
-export function monitorMsOf(config: EffectiveUpdateConfig): number {
-  return config.delayMs >= config.monitorMs ? config.delayMs + 1_000 : config.monitorMs
+/** Whether the present update created the task. Its replacement after a failure does not count. */
+export function isOwn({ service }: ServicePlan, { restart, specVersion }: Task): boolean {
+  const isOfUpdate = restart?.byUpdate === true && restart.updateStartedAtMs === service.updateStatus?.startedAtMs
+  return isOfUpdate && specVersion === service.specVersion
 }
 
-/**
- * Whether a task of the update ended or became unhealthy before it ran, or within the monitor period. Completing counts
- * too, unless the task is meant to; being stopped, as on a drained or relabelled node, does not.
- */
-export function failedTask(plan: ServicePlan, task: Task, monitorMs: number): boolean {
-  const state = stateOf(task)
-  if (state === 'complete' && runsOnce(plan, task)) return false
-  const isOver = isTerminal(state) || task.status?.leaving === true
-  if (!isOver || task.desiredState === 'remove' || state === 'shutdown' || state === 'orphaned') return false
-  const runningAtMs = task.restart?.runningAtMs ?? 0
-  return runningAtMs === 0 || (task.status?.appliedAtMs ?? 0) - runningAtMs <= monitorMs
+export function ownTasks(plan: ServicePlan): readonly Task[] {
+  return plan.tasks().filter(task => isOwn(plan, task))
 }
 
-/**
- * Such as a migration: it is not restarted after a success, and it has replaced no task that was running. Under
- * `shoal up`, one that is never restarted is a job also if the run before it was cut off.
- */
-function runsOnce(plan: ServicePlan, { spec, restart, serviceAnnotations }: Task): boolean {
-  if (isComposeService(serviceAnnotations) && spec?.restart?.condition === 'none' && mayComplete(plan.service))
-    return true
-  const before = plan.task(restart?.predecessorId ?? '')
-  const hadEnded = before === undefined || ['complete', 'failed', 'rejected'].includes(stateOf(before))
-  return hadEnded && (spec?.restart?.condition ?? 'any') !== 'any'
+/** Whether the task's last status is from before a user resumed the update in spite of its failures. */
+export function isAccepted({ service }: ServicePlan, { status }: Task): boolean {
+  return (status?.appliedAtMs ?? 0) <= (service.updateStatus?.failuresAcceptedAtMs ?? -Infinity)
 }

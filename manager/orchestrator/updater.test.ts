@@ -382,6 +382,76 @@ test('a task that fails or moves before an update reaches its slot keeps its ver
   assert.equal(imagesRunning(world), 'aab')
 })
 
+/** Starts the update to "b", and has the node of each new task report whether it is working on its data. */
+async function startingB(world: TaskWorld, ...initializing: readonly boolean[]): Promise<readonly Task[]> {
+  await world.updateService(withImage('b'))
+  for (let i = 0; i < 10; i++) {
+    await world.settle()
+    await world.step(task => stateOf(task) !== 'starting')
+  }
+  const tasks = world.live().filter(isB)
+  await world.store.update(tx => {
+    for (const [at, { status, ...task }] of tasks.entries())
+      tx.update('task', { ...task, status: status && { ...status, initializing: initializing[at] } })
+  })
+  await world.settle()
+  return tasks
+}
+
+test('an idle task that has never been healthy fails the update, although it runs on', async () => {
+  const world = await running({ replicated: { replicas: 1 }, update: { failureAction: 'rollback' } })
+  await startingB(world, false)
+  assert.match(world.service().rollout?.reason ?? '', /^update rolled back .*: it keeps failing its health check$/)
+  await world.advance(10_000)
+  assert.equal(imagesRunning(world), 'a')
+})
+
+test('a failed update is not rolled back while one of its tasks works on its data', async () => {
+  const update = { parallelism: 2, order: 'start-first', failureAction: 'rollback' } as const
+  const world = await running({ replicated: { replicas: 4 }, update })
+  const [working, failing] = await startingB(world, true, true)
+  await world.fail(failing)
+  await world.wait(3_600_000)
+  assert.deepEqual([world.service().updateStatus?.state, imagesOf(world)], ['updating', 'aaaabb'])
+  await world.put(working ?? assert.fail(), 'running')
+  await world.advance(10_000)
+  assert.deepEqual([world.service().updateStatus?.state, imagesRunning(world)], ['rollback-completed', 'aaaa'])
+})
+
+test("a task's verdict is stored, and outlasts what it was derived from", async () => {
+  const world = await running({ replicated: { replicas: 1 }, update: { monitorNs: 5e9 } })
+  const verdicts = (): unknown =>
+    world
+      .tasks()
+      .filter(isB)
+      .map(({ verdict }) => verdict)
+  await world.updateService(withImage('b'))
+  await world.advance(4_999)
+  assert.deepEqual(verdicts(), [undefined])
+  await world.advance(1)
+  assert.deepEqual(verdicts(), ['passed'])
+  await world.updateService(spec => ({ ...spec, update: spec.update && { ...spec.update, monitorNs: 3_600e9 } }))
+  await world.fail(world.live()[0])
+  await world.advance(10_000)
+  await world.fail(world.live()[0])
+  await world.settle()
+  assert.deepEqual(verdicts(), ['passed', 'failed', undefined])
+})
+
+test('an update that an older leader began keeps the times that it has stored', async () => {
+  const world = await running({ replicated: { replicas: 2 }, update: { parallelism: 1, delayNs: 4e9 } })
+  await world.updateService(withImage('b'))
+  await world.advance(3_000)
+  const { servingSinceMs = 0, restart, ...task } = world.live().find(isB) ?? assert.fail()
+  await world.store.update(tx =>
+    tx.update('task', { ...task, restart: restart && { ...restart, runningAtMs: servingSinceMs } }),
+  )
+  // A later status, as with a warning, does not restart its monitor period.
+  await world.put(task, 'running')
+  await world.advance(2_000)
+  assert.equal(imagesRunning(world), 'bb')
+})
+
 test('an update begins with slots that have no running task', async () => {
   const world = await running({ replicated: { replicas: 3 } })
   await world.fail(world.live().find(({ slot }) => slot === 2))

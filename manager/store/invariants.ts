@@ -14,6 +14,7 @@ const INVARIANTS: { readonly [K in ObjectKind]?: readonly Invariant<ObjectTypes[
     ['a task keeps its service and slot', (old, next) => next.serviceId === old.serviceId && next.slot === old.slot],
     ["a task's node is set once", (old, next) => old.nodeId === '' || next.nodeId === old.nodeId],
     ["a task's state only advances", (old, next) => isAtLeast(stateOf(next), stateOf(old))],
+    ["a task's verdict is written once", (old, next) => old.verdict === undefined || next.verdict === old.verdict],
   ],
   // Nodes compare epochs to decide which copy of the data is the newer one.
   volume: [["a volume's epoch only grows", (old, next) => next.epoch >= old.epoch]],

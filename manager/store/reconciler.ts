@@ -6,6 +6,8 @@ export interface Decision {
   /** Runs after the writes, for a change that needs the checks of a user's request. */
   readonly change?: (tx: StoreTx) => void
   readonly wakeAtMs?: number
+  /** Lines for the manager's log, once the writes are committed. */
+  readonly notes?: readonly { readonly message: string; readonly fields: Readonly<Record<string, unknown>> }[]
 }
 
 /**

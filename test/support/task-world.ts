@@ -9,6 +9,7 @@ import type { StoreCommit } from '../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../manager/store/reconciler.ts'
 import type { ReplicatedStore } from '../../manager/store/replicated-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
+import { withStatus } from '../../manager/store/verdict.ts'
 import { ServiceReconciler } from '../../manager/orchestrator/service-reconciler.ts'
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts'
 
@@ -150,7 +151,7 @@ export class TaskWorld {
     if (current?.status === undefined) return
     const status = { ...current.status, state, timestampMs: this.nowMs, appliedAtMs: this.nowMs }
     await this.store.update(tx => {
-      tx.update('task', { ...current, nodeId: task.nodeId, status })
+      tx.update('task', withStatus({ ...current, nodeId: task.nodeId }, status))
     })
   }
 
@@ -164,7 +165,7 @@ export class TaskWorld {
     assert(task?.status !== undefined)
     const status = { ...task.status, leaving: true, appliedAtMs: this.nowMs }
     await this.store.update(tx => {
-      tx.update('task', { ...task, status })
+      tx.update('task', withStatus(task, status))
     })
   }
 

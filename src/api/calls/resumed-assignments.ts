@@ -88,7 +88,8 @@ export function restoreOmitted(
 /** Covers all but the managers' own bookkeeping, whose changes are not sent to nodes. */
 function taskDigest(task: Task): string {
   const status = { ...task.status, appliedAtMs: 0, appliedBy: '' }
-  return digest(encode('Task', { ...task, meta: undefined, restart: undefined, status }))
+  const bookkeeping = { meta: undefined, restart: undefined, servingSinceMs: undefined, verdict: undefined }
+  return digest(encode('Task', { ...task, ...bookkeeping, status }))
 }
 
 function digest(bytes: Uint8Array): string {

@@ -398,6 +398,7 @@ export interface UnmetRequirements {
 export interface FetchReport {
   readonly specVersion: number
   readonly hasImages: boolean
+  readonly resumedAtMs?: number
 }
 
 export interface NetworkAttachment {
@@ -422,7 +423,7 @@ export interface TaskRestart {
   readonly byUpdate: boolean
   /** the update: its service's update_status.started_at_ms */
   readonly updateStartedAtMs: number
-  /** when a rolling update saw it running: its failures are monitored from here */
+  /** for version 0.4.0 and earlier: the serving_since_ms of a task that has a verdict */
   readonly runningAtMs: number
   /** The leaving_since_ms of the task that this one relieves; absent: it relieves none */
   readonly besideSinceMs?: number
@@ -473,7 +474,13 @@ export interface Task {
   readonly eviction?: Eviction
   /** since when a drain or an eviction waits for it to stop */
   readonly leavingSinceMs?: number
+  /** when the leader learnt that it serves; read it with servingSinceMs() */
+  readonly servingSinceMs?: number
+  /** written once; read it with verdictOf() */
+  readonly verdict?: TaskVerdict
 }
+
+export type TaskVerdict = 'open' | 'passed' | 'failed'
 
 /** Why a task has to leave its node. is_urgent: it does not wait for a successor. */
 export interface Eviction {
@@ -484,11 +491,13 @@ export interface Eviction {
 /**
  * The images of the task's successor, which its node fetches before the update stops a task.
  * logins: one for each reference, maybe empty. spec_version: the successor's; 0 from a leader that awaits no report.
+ * resumed_at_ms: when a user last resumed the failed update, at which the node tries again.
  */
 export interface NextImages {
   readonly references: readonly string[]
   readonly logins: readonly string[]
   readonly specVersion: number
+  readonly resumedAtMs?: number
 }
 
 /**

@@ -8290,6 +8290,13 @@ export const SCHEMA = {
        }
       },
       "FetchReport": {
+       "oneofs": {
+        "_resumedAtMs": {
+         "oneof": [
+          "resumedAtMs"
+         ]
+        }
+       },
        "fields": {
         "specVersion": {
          "type": "uint64",
@@ -8298,6 +8305,13 @@ export const SCHEMA = {
         "hasImages": {
          "type": "bool",
          "id": 2
+        },
+        "resumedAtMs": {
+         "type": "int64",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -8430,6 +8444,16 @@ export const SCHEMA = {
          "oneof": [
           "leavingSinceMs"
          ]
+        },
+        "_servingSinceMs": {
+         "oneof": [
+          "servingSinceMs"
+         ]
+        },
+        "_verdict": {
+         "oneof": [
+          "verdict"
+         ]
         }
        },
        "fields": {
@@ -8557,7 +8581,28 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "servingSinceMs": {
+         "type": "int64",
+         "id": 24,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "verdict": {
+         "type": "TaskVerdict",
+         "id": 25,
+         "options": {
+          "proto3_optional": true
+         }
         }
+       }
+      },
+      "TaskVerdict": {
+       "values": {
+        "open": 0,
+        "passed": 1,
+        "failed": 2
        }
       },
       "Eviction": {
@@ -8573,6 +8618,13 @@ export const SCHEMA = {
        }
       },
       "NextImages": {
+       "oneofs": {
+        "_resumedAtMs": {
+         "oneof": [
+          "resumedAtMs"
+         ]
+        }
+       },
        "fields": {
         "references": {
          "rule": "repeated",
@@ -8587,6 +8639,13 @@ export const SCHEMA = {
         "specVersion": {
          "type": "uint64",
          "id": 3
+        },
+        "resumedAtMs": {
+         "type": "int64",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

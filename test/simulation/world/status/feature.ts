@@ -21,7 +21,7 @@ export const STATUS: WorldFeature<StatusObserver> = {
       edits: [
         {
           file: 'manager/orchestrator/update-progress.ts',
-          from: 'unfinished = updateSlots.filter(',
+          from: 'unfinished = slots.filter(',
           to: 'unfinished = [].filter(',
         },
       ],

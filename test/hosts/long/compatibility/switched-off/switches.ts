@@ -35,11 +35,11 @@ export const SWITCHES: readonly Switch[] = [
     '(real, node) => node.description?.hostname !== "h3" && real(node)',
   ),
   off('An update replaces the tasks', 'manager/orchestrator/task-dirty', 'isTaskDirty', NEVER),
-  off('An update whose tasks fail stops', 'manager/orchestrator/update-status', 'failedTask', NEVER),
+  off('An update whose tasks fail stops', 'manager/orchestrator/task-verdicts', 'hasFailed', NEVER),
   off(
     'An update whose tasks fail is rolled back',
     'manager/orchestrator/update-status',
-    'act',
+    'failUpdate',
     '(real, plan, action, task) => real(plan, "pause", task)',
   ),
   off('Past tasks are remembered, and not too many', 'manager/orchestrator/task-reaper', 'historyLimit', '() => 1'),

@@ -1,5 +1,5 @@
-import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
+import { updateConfigOf, type EffectiveUpdateConfig } from './defaults.ts'
+import type { Service } from '../generated/objects.ts'
 
 /**
  * The config of the current update or rollback. Unattended image updates always roll back on failure: nobody watches
@@ -19,4 +19,9 @@ export function configOf(service: Service): EffectiveUpdateConfig {
  */
 export function isScheduledRun({ schedule, specVersion }: Service): boolean {
   return schedule !== undefined && schedule.runVersion !== 0 && schedule.runVersion === specVersion
+}
+
+/** How long after a task begins to serve an update counts its end as a failure. As in Docker, that covers the delay. */
+export function watchMsOf(config: EffectiveUpdateConfig): number {
+  return config.delayMs >= config.monitorMs ? config.delayMs + 1_000 : config.monitorMs
 }
