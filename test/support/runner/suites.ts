@@ -13,7 +13,7 @@ const NEED_TEST_TOOLS = [
   'src/cli/describe/describe.test.ts',
   'src/features/volumes/node/transfer/tree-puller.test.ts',
 ]
-const SIMULATION = /^test\/simulation\/(cluster|core|cycles|world)\//
+const SIMULATION = /^test\/simulation\/(cluster|core|cycles|slots|world)\//
 /** Repeatable, so that a red run is about the change. */
 const FUZZ_SEED = '6'
 const PROCESSES_MAX = 8
