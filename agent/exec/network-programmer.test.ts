@@ -49,6 +49,30 @@ test('the ingress network is confirmed when the proxy serves it, and other netwo
   }
 })
 
+test('a stand-in is a backend for the kernel, but not for the HTTP ingress', async () => {
+  const seen: Record<string, unknown> = {}
+  await using programmer = new NetworkProgrammer({
+    engine: {
+      applyOverlay: async ({ services, endpoints }) => {
+        seen['kernel'] = [services[0]?.backends, endpoints[0]?.ready]
+      },
+      removeOverlay: async () => {},
+      overlayRevisions: () => new Map(),
+    },
+    proxy: { apply: async ({ services }) => void (seen['proxy'] = services[0]?.backends), stop: async () => {} },
+    clock: new FakeClock(),
+    logger: new MemoryLogger(),
+  })
+  programmer.put(
+    make('NetworkTable', {
+      ...{ networkId: 'mesh', ingress: true, httpIngress: {}, services: [{ serviceId: 's' }] },
+      endpoints: [{ serviceId: 's', address: '10.0.0.5', standsIn: true }],
+    }),
+  )
+  await until(() => 'proxy' in seen)
+  assert.deepEqual(seen, { kernel: [['10.0.0.5'], true], proxy: [] })
+})
+
 test('a network that is removed during its creation is listed until it has left the kernel', async () => {
   const [clock, applied] = [new FakeClock(), new Map<string, number>()]
   await using programmer = new NetworkProgrammer({

@@ -8,6 +8,7 @@ import type { Secret } from '../../src/api/generated/objects.ts'
 import type { Networks } from '../network/networks.ts'
 import { wholeTable } from './executor.ts'
 import type { IngressProxy } from './feature-hooks.ts'
+import { withStandIns } from './stand-ins.ts'
 
 /** The part of the engine that programs overlay networks. */
 export type OverlayNetworks = Pick<Networks, 'applyOverlay' | 'removeOverlay' | 'overlayRevisions'>
@@ -128,7 +129,7 @@ export class NetworkProgrammer implements AsyncDisposable {
     const table = this.#wanted.get(networkId)
     try {
       if (table?.ingress === true && this.#served?.networkId !== networkId) this.#served = { networkId, revision: 0 }
-      if (table !== undefined) await this.#engine.applyOverlay(table)
+      if (table !== undefined) await this.#engine.applyOverlay(withStandIns(table))
       else {
         if ((this.#served?.networkId ?? networkId) === networkId) await this.#proxy?.stop(networkId)
         if (this.#engine.overlayRevisions().has(networkId)) await this.#engine.removeOverlay(networkId)

@@ -48,6 +48,35 @@ test('a table lists as backends only tasks that serve and are desired to run', a
   )
 })
 
+test('the starting replicas of `shoal up` stand in while their service has no ready task', async () => {
+  const task = (id: string, serviceId: string, more: Draft<Task> = {}): Draft<StoreObject> => ({
+    task: {
+      ...{ id, serviceId, nodeId: 'n', desiredState: 'running', status: { state: 'starting' } },
+      serviceAnnotations: { labels: { 'compose.service': serviceId } },
+      networks: [{ networkId: 'net', addresses: [`10.0.1.${id}/24`] }],
+      ...more,
+    },
+  })
+  const { store } = await createTestStore({
+    objects: [
+      { network: { id: 'net', spec: { annotations: { name: 'front' } } } },
+      { node: { id: 'n' } },
+      task('2', 'alone'),
+      task('3', 'alone', { desiredState: 'shutdown' }),
+      task('4', 'alone', { status: { state: 'preparing' } }),
+      task('5', 'served'),
+      task('6', 'served', { status: { state: 'running' } }),
+      task('7', 'plain', { serviceAnnotations: {} }),
+    ],
+  })
+  const network = store.view().get('network', 'net') ?? assert.fail()
+  const { endpoints } = buildSharedTable(store.view(), network, store.view().list('task'))
+  assert.deepEqual(
+    endpoints.filter(({ standsIn }) => standsIn).map(({ taskId, ready }) => [taskId, ready]),
+    [['2', false]],
+  )
+})
+
 test('the short name of a guest on a shared network is known only to its own stack', async () => {
   const db = (stack: string): Draft<StoreObject> => ({
     service: {

@@ -12,8 +12,9 @@ import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { portSources } from '../../src/api/engine/port-sources.ts'
 import { portLabelsOf } from '../../src/api/swarm/labels/container-labels.ts'
+import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { hostnameOf } from '../../src/api/swarm/task-context.ts'
-import { isTaskDesired, isTaskLive, isTaskServing } from '../../src/api/swarm/task-state.ts'
+import { isTaskDesired, isTaskLive, isTaskServing, stateOf } from '../../src/api/swarm/task-state.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { countedServices } from '../start-order/responders.ts'
@@ -134,6 +135,7 @@ function endpointsOf(
   known: KnownEntries['endpoints'],
 ): NetworkEndpoint[] {
   const endpoints: NetworkEndpoint[] = []
+  const starting = new Set<string>()
   for (const task of tasks) {
     const node = task.nodeId === '' ? undefined : view.get('node', task.nodeId)
     if (node === undefined || !isTaskLive(task)) continue
@@ -142,8 +144,25 @@ function endpointsOf(
     if (endpoint === undefined) continue
     if (endpoint !== before?.endpoint) known.set(task, { node, endpoint })
     endpoints.push(!endpoint.ready && isNamedEarly(view, task, node) ? { ...endpoint, namedEarly: true } : endpoint)
+    if (!endpoint.ready && mayStandIn(task, node)) starting.add(task.id)
   }
-  return endpoints.sort((a, b) => compare(a.taskId, b.taskId))
+  return withStandIns(endpoints, starting).sort((a, b) => compare(a.taskId, b.taskId))
+}
+
+/** Under Compose, a container is reachable before it is healthy: its health may depend on a peer or an installation. */
+function mayStandIn(task: Task, node: Node): boolean {
+  const isStarting = stateOf(task) === 'starting' && task.desiredState === 'running' && task.standby !== true
+  return isStarting && isComposeReplica(task) && node.status?.state !== 'down'
+}
+
+/** Marks the starting tasks of services that have no ready one. */
+function withStandIns(endpoints: NetworkEndpoint[], starting: ReadonlySet<string>): NetworkEndpoint[] {
+  if (starting.size === 0) return endpoints
+  const served = new Set<string>()
+  for (const { ready, serviceId } of endpoints) if (ready) served.add(serviceId)
+  return endpoints.map(each =>
+    starting.has(each.taskId) && !served.has(each.serviceId) ? { ...each, standsIn: true } : each,
+  )
 }
 
 /** Reads the service's label, not the task's copy, so that adding it helps tasks that already wait for their peers. */

@@ -111,8 +111,7 @@ function explainStart(view: StoreView, name: string, task: Task | undefined): Ex
     return { cause: `A task has no node. ${safeError(error)}`, remedy: `See why in "shoal task why ${name}".` }
   if (isInitializing(task))
     return {
-      cause:
-        `A task${onNode(view, task)} is initialising or recovering its data, and gets no traffic. ` + taskDetails(task),
+      cause: `A task${onNode(view, task)} is initialising or recovering its data. ` + taskDetails(task),
       remedy: `Wait for it, since a stop could leave the data incomplete. See "shoal service logs ${name}".`,
     }
   const step = state === 'starting' ? 'has started, but is not healthy yet' : `is still in the state "${state}"`

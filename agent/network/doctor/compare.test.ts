@@ -150,6 +150,8 @@ test('a stale backend is reported with its service, and missing rules as one fau
 test('a service is outdated if the managers have other backends, in any order', () => {
   const known = { ID: 's1', Name: 'web', VirtualIP: '10.0.1.2', Backends: ['10.0.1.3'] }
   assert.deepEqual(staleServices(TABLE, [known]), [])
+  const standingIn = { ...TABLE, endpoints: TABLE.endpoints.map(each => ({ ...each, standsIn: true })) }
+  assert.deepEqual(staleServices(standingIn, [{ ...known, Backends: [] }]), [])
   assert.deepEqual(staleServices(TABLE, [{ ...known, Backends: ['10.0.1.4', '10.0.1.3'] }]), ['web'])
 })
 

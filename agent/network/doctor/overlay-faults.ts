@@ -94,12 +94,14 @@ export function ruleFaults(table: OverlayTable, differences: readonly RuleDiffer
   })
 }
 
-/** Services whose addresses on this node differ from the managers'. */
+/** Services whose addresses on this node differ from the managers', who do not list stand-ins as backends. */
 export function staleServices(table: OverlayTable, services: readonly ExaminedService[]): readonly string[] {
   const known = new Map(table.services.map(service => [service.serviceId, service]))
+  const standIns = new Set(table.endpoints.flatMap(({ standsIn, address }) => (standsIn === true ? address : [])))
   return services.flatMap(({ ID = '', Name = '', VirtualIP = '', Backends = [] }) => {
     const service = known.get(ID)
-    const isSame = service?.virtualIp === VirtualIP && isSameSet(service.backends, Backends)
+    const ready = service?.backends.filter(address => !standIns.has(address)) ?? []
+    const isSame = service?.virtualIp === VirtualIP && isSameSet(ready, Backends)
     return isSame ? [] : [Name]
   })
 }

@@ -112,6 +112,8 @@ export interface OverlayEndpoint {
   readonly hostname?: string
   /** Its names resolve although it is not ready. */
   readonly namedEarly?: boolean
+  /** It is starting, and gets connections only because its service has no ready task. */
+  readonly standsIn?: boolean
 }
 
 /** A host's own address on the network. */

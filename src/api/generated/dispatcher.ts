@@ -291,6 +291,8 @@ export interface NetworkEndpoint {
   readonly hostname?: string
   /** not ready yet, but its service wants it in DNS */
   readonly namedEarly?: boolean
+  /** Starting, in a service without a ready task: it gets connections, except from the HTTP ingress */
+  readonly standsIn?: boolean
 }
 
 /** Another node's own address on the network. */

@@ -5498,6 +5498,11 @@ export const SCHEMA = {
          "oneof": [
           "namedEarly"
          ]
+        },
+        "_standsIn": {
+         "oneof": [
+          "standsIn"
+         ]
         }
        },
        "fields": {
@@ -5561,6 +5566,13 @@ export const SCHEMA = {
         "namedEarly": {
          "type": "bool",
          "id": 70,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "standsIn": {
+         "type": "bool",
+         "id": 71,
          "options": {
           "proto3_optional": true
          }

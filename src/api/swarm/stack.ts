@@ -1,4 +1,4 @@
-import type { RevisionCause } from '../generated/objects.ts'
+import type { RevisionCause, Task } from '../generated/objects.ts'
 import type { Annotations } from '../generated/specs.ts'
 
 /** Docker's label for the objects of a stack. */
@@ -21,7 +21,7 @@ export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
 /** Marks a service that `shoal compose stop` has scaled down, rather than a rollback. */
 export const STOPPED_LABEL = 'compose.stopped'
 
-/** Marks a service that runs on a throwaway copy of its data, so that a failing health check may end it. */
+/** Marks a service on a throwaway copy of its data. Nodes of 0.4.0 need it to fail a start that is never healthy. */
 export const THROWAWAY_LABEL = 'compose.throwaway'
 
 /** Marks a volume that stands for a folder of a Compose project, such as `./data`. `compose down -v` keeps it. */
@@ -30,6 +30,11 @@ export const DATA_FOLDER_LABEL = 'compose.data-folder'
 /** Whether `shoal up` has deployed the service. */
 export function isComposeService(annotations: Annotations | undefined): boolean {
   return annotations?.labels[COMPOSE_SERVICE_LABEL] !== undefined
+}
+
+/** Whether a task is a replica of such a service, rather than a one-off task or the run of a job. */
+export function isComposeReplica({ serviceAnnotations, oneOff, jobIteration }: Task): boolean {
+  return oneOff === undefined && jobIteration === undefined && isComposeService(serviceAnnotations)
 }
 
 /** Suffix of the message of a revision that rolls back a failed deployment. */

@@ -2,7 +2,7 @@
 import { databaseOf, type Database, type WritableMount } from '../../engine/databases.ts'
 import type { Task } from '../../generated/objects.ts'
 import type { ContainerSpec, Mount } from '../../generated/specs.ts'
-import { isComposeService } from '../stack.ts'
+import { isComposeReplica } from '../stack.ts'
 
 const SYSTEM_PATH =
   /^\/(dev|proc|sys|run|var\/run|lib\/modules|etc\/(localtime|timezone|machine-id))(\/|$)|\.sock$|^\/$/
@@ -26,9 +26,8 @@ export function dataMountsOf(container: ContainerSpec | undefined): readonly Mou
  * Whether a task is a `shoal up` replica with persistent data. Such a task is treated like a Compose container: for
  * example, its replacements keep its host name.
  */
-export function isStatefulReplica({ serviceAnnotations, spec, oneOff, jobIteration }: Task): boolean {
-  const isReplica = oneOff === undefined && jobIteration === undefined
-  return isReplica && isComposeService(serviceAnnotations) && dataMountsOf(spec?.container).length > 0
+export function isStatefulReplica(task: Task): boolean {
+  return isComposeReplica(task) && dataMountsOf(task.spec?.container).length > 0
 }
 
 /**
