@@ -60,6 +60,22 @@ test('the end of a task does not overtake the report of a fetch, and keeps it fo
   assert.deepEqual(reports, ['running 2', 'shutdown 2'])
 })
 
+test('a report of a start that changes nothing is not sent', async () => {
+  const [clock, task] = [new FakeClock(), make('Task', { id: 't', desiredState: 'running' })]
+  const controller = new ScriptedExecutor({ clock }).createController(task)
+  controller.start = async (_signal, clients) => {
+    for (const initializing of [undefined, true, true, false, false]) await clients.reportStart?.({ initializing })
+  }
+  const reports: (boolean | undefined)[] = []
+  await using _manager = new TaskManager({
+    ...{ task, controller, clock, status: make('TaskStatus', { state: 'assigned' }), logger: new MemoryLogger() },
+    settled: async () => {},
+    onStatus: async (_id, { state, initializing }) => void (state === 'starting' && reports.push(initializing)),
+  })
+  await clock.advance(1_000)
+  assert.deepEqual(reports, [undefined, true, false])
+})
+
 test('a restarted agent does not fetch what it has reported', () => {
   assert.deepEqual(outdated({ fetched: { specVersion: 2, hasImages: true } }).fetches, [])
 })

@@ -8,7 +8,8 @@ import type { Clock } from '../src/base/clock.ts'
 import { messageOf } from '../src/base/errors.ts'
 import { Limiter } from '../src/base/async/limiter.ts'
 import type { Logger } from '../src/base/logger.ts'
-import { isRetryable, isVolumeWait, type Controller, type TaskClients } from './exec/controller.ts'
+import { isSameData } from '../src/base/same-data.ts'
+import { isRetryable, isVolumeWait, type Controller, type StartReport, type TaskClients } from './exec/controller.ts'
 import { nextOp, stateAfterFailure, type TaskOp } from './exec/next-op.ts'
 
 /** Retry interval for a step that may succeed later. */
@@ -219,9 +220,14 @@ export class TaskManager implements AsyncDisposable {
     return {
       mayHaveSome: this.#status.state === 'running',
       leave: () => this.#leave(),
-      reportStart: report => this.#report(make('TaskStatus', { ...this.#status, err: '', ...report })),
+      reportStart: report => this.#reportStart(report),
       settled: (state, signal) => this.#settled(this.#task.id, state, signal),
     }
+  }
+
+  async #reportStart(report: StartReport): Promise<void> {
+    const status = make('TaskStatus', { ...this.#status, err: '', ...report })
+    if (!isSameData(status, make('TaskStatus', this.#status))) await this.#report(status)
   }
 
   async #leave(): Promise<void> {

@@ -1,6 +1,6 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
-import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import type { NextImages, Node, Task } from '../../src/api/generated/objects.ts'
+import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -10,9 +10,9 @@ import type { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { DatabaseInUse, serverIn } from '../engine/container/database-guard.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
+import { NO_SOCKETS } from '../engine/container/tcp-sockets.ts'
 import type { Engine } from '../engine/engine.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
-import { awaitPorts, notListening, type PortProbe } from './await-ports.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
@@ -20,10 +20,11 @@ import type { ReadActivity } from '../engine/container/process-activity.ts'
 import { readContainerLogs } from './container-logs.ts'
 import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
-import type { Controller, Observation, StartReport, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
+import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
 import { failedCheckOutput } from './health-output.ts'
-import { awaitInitialization, mayInitialize, type Initialization } from './initialization.ts'
+import { awaitInitialization, type Initialization } from './initialization.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
+import { awaitPorts, notListening, PortCheck, type PortProbe } from './port-check.ts'
 import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
 import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
@@ -108,14 +109,14 @@ export class ContainerController implements Controller {
       await this.#admitAndStart(id, signal)
       await this.#runPostStart(id, signal)
     }
-    const isStateful = mayInitialize(this.#task, container)
-    const verdict = isStateful
-      ? await this.#awaitInitialization(clients, signal)
+    const isCompose = isComposeReplica(this.#task)
+    const verdict = isCompose
+      ? await this.#awaitInitialization(id, clients, signal)
       : await this.#firstVerdict(container, clients, signal)
-    if (verdict === 'healthy' && !hasHealthCheck(container.Config)) await this.#awaitPorts(container, signal)
+    if (verdict === 'healthy' && !isCompose) await this.#awaitPorts(id, signal)
     if (verdict === 'healthy' && this.#hasClients()) await clients.settled('reachable', signal)
     if (verdict === 'unhealthy') await this.#failUnhealthy(id)
-    if (verdict === 'ended' && (isStateful || hasHealthCheck((await this.#require()).Config))) await this.#hasEnded()
+    if (verdict === 'ended' && (isCompose || hasHealthCheck((await this.#require()).Config))) await this.#hasEnded()
   }
 
   async wait(signal: AbortSignal, clients: TaskClients): Promise<void> {
@@ -246,17 +247,20 @@ export class ContainerController implements Controller {
   }
 
   /** @throws `task-not-listening`; `task-exited` at a crash, since a task reported as running retires the old one */
-  async #awaitPorts({ Id: id = this.#name, Config }: ContainerInspectResponse, signal: AbortSignal): Promise<void> {
-    const { ports: probe, networks, clock } = this.#around
-    if (probe === undefined) return
-    const isRunning = async (): Promise<boolean> => !(await this.#hasEnded())
-    const tables = (): readonly NetworkTable[] => networks.tables()
-    const exposed = Object.keys(Config?.ExposedPorts ?? {})
-    const closed = await awaitPorts({ task: this.#task, probe, tables, exposed, isRunning, clock }, signal)
-    if (closed.length === 0) return
-    const listeners = await probe.listeners((await this.#require()).State?.Pid ?? 0)
+  async #awaitPorts(id: string, signal: AbortSignal): Promise<void> {
+    const check = this.#portCheck()
+    if (check === undefined) return
+    const running = async (): Promise<ContainerInspectResponse | undefined> =>
+      (await this.#hasEnded()) ? undefined : this.#require()
+    const closed = await awaitPorts(check, running, this.#around.clock, signal)
+    if (closed === undefined) return
     await this.#stop(id)
-    throw notListening(this.#task, closed, listeners)
+    throw notListening(closed)
+  }
+
+  #portCheck(): PortCheck | undefined {
+    const { ports, networks } = this.#around
+    return ports && new PortCheck(this.#task, ports, () => networks.tables())
   }
 
   /** Fails the task if a hook fails. */
@@ -363,22 +367,43 @@ export class ContainerController implements Controller {
     }
   }
 
-  /** As #firstVerdict(), for a replica with data. Reports whether it is still initialising. */
-  async #awaitInitialization(clients: TaskClients, signal: AbortSignal): Promise<Verdict> {
+  /**
+   * Waits until a replica of `shoal up` serves, and reports its progress.
+   * @throws `task-not-listening` for an update's task, which has been healthy by then
+   */
+  async #awaitInitialization(id: string, clients: TaskClients, signal: AbortSignal): Promise<Verdict> {
     const { ports, clock, secrets, readActivity = async () => new Map() } = this.#around
-    let reported: StartReport = {}
-    const report: Initialization['report'] = async (initializing, container) => {
-      const healthOutput = failedCheckOutput(container, this.#task, secrets)
-      // The output may differ each time, so only the first is news.
-      if (initializing === reported.initializing && (reported.healthOutput !== undefined || !healthOutput)) return
-      reported = { initializing, healthOutput }
-      await clients.reportStart?.(reported)
+    const check = this.#portCheck()
+    let reported: boolean | undefined
+    const report: Initialization['report'] = async ({ initializing, closed }, container) => {
+      const error = closed && initializing === false ? notListening(closed) : undefined
+      if (error !== undefined && this.#task.restart?.byUpdate === true) {
+        await this.#stop(id)
+        throw error
+      }
+      // The output may differ each time, and each report is a write to the managers' log.
+      if (this.#healthOutput === undefined || initializing !== reported || closed !== undefined)
+        this.#healthOutput = failedCheckOutput(container, this.#task, secrets)
+      reported = initializing
+      const message = closed?.ports.length ? `waiting for it to listen on 0.0.0.0:${closed.ports[0]}` : 'starting'
+      await clients.reportStart?.({
+        initializing,
+        healthOutput: this.#healthOutput,
+        message,
+        err: error?.message ?? '',
+      })
     }
-    const listeners = async (pid: number): Promise<readonly string[]> => ports?.listeners(pid) ?? []
-    return awaitInitialization(
-      { task: this.#task, inspect: () => this.#require(), listeners, readActivity, report, clock },
+    const verdict = await awaitInitialization(
+      {
+        ...{ task: this.#task, readActivity, report, clock },
+        inspect: () => this.#require(),
+        closedPorts: async container => check?.closed(container, signal),
+        readSockets: async pid => ports?.sockets(pid) ?? NO_SOCKETS,
+      },
       signal,
     )
+    this.#healthOutput = undefined
+    return verdict
   }
 
   async #failUnhealthy(id: string): Promise<never> {

@@ -40,7 +40,7 @@ export interface TaskClients {
   readonly mayHaveSome: boolean
   /** Asks the managers to withdraw the task from load balancing, because it is about to stop. */
   leave(): Promise<void>
-  /** Tells the managers why the task is not in load balancing yet. */
+  /** Tells the managers why the task does not serve yet. A report that changes nothing is not sent. */
   reportStart?(report: StartReport): Promise<void>
   /**
    * Resolves when all nodes have added the task to load balancing, or withdrawn it, or when they or the managers do not
@@ -49,7 +49,7 @@ export interface TaskClients {
   settled(state: 'reachable' | 'withdrawn', signal: AbortSignal): Promise<void>
 }
 
-export type StartReport = Pick<TaskStatus, 'healthOutput' | 'initializing'>
+export type StartReport = Partial<Pick<TaskStatus, 'healthOutput' | 'initializing' | 'message' | 'err'>>
 
 export interface Observation {
   readonly container?: ContainerStatus

@@ -5,75 +5,118 @@ import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { awaitInitialization } from './initialization.ts'
 
-const READY_MS = 200_000
+const READY_S = 700
+const SETUP = 'bash /usr/local/bin/docker-entrypoint.sh mariadbd '
 
 interface Server {
   readonly command?: string
-  readonly byUpdate?: boolean
-  readonly listens?: boolean
-  readonly bytesPerSecond?: number
-  readonly hasCheck?: boolean
-  readonly passesAtOnce?: boolean
   /** The command line of its process. */
   readonly process?: string
+  readonly hasData?: boolean
+  readonly byUpdate?: boolean
+  /** The address of its port. */
+  readonly listens?: string
+  readonly isConnected?: boolean
+  readonly bytesPerSecond?: number
+  readonly health?: 'none' | 'starting' | 'healthy' | 'unhealthy'
+  /** It publishes a port that stays closed. */
+  readonly closedPort?: number
 }
 
-/** Starts a server that is unhealthy until READY_MS. @returns the verdict, its time in seconds, and the last report */
-async function start(server: Server) {
-  const { command = 'app', process = command, byUpdate, listens, bytesPerSecond = 0, hasCheck = true } = server
+/** Starts a server that is as described until READY_S, and then serves. @returns each change, with its second */
+async function start(server: Server): Promise<string> {
+  const { command = 'app', process = command, hasData = true, health = 'unhealthy', bytesPerSecond = 0 } = server
   const clock = new FakeClock()
   const beganMs = clock.monotonicMs()
   const seconds = (): number => Math.floor((clock.monotonicMs() - beganMs) / 1000)
-  const isReady = (): boolean => seconds() * 1000 >= READY_MS
+  const isReady = (): boolean => seconds() >= READY_S
   const inspect = async (): Promise<ContainerInspectResponse> => ({
     Config: {
       Cmd: [command],
       ExposedPorts: { '3306/tcp': {} },
-      ...(hasCheck && { Healthcheck: { Test: ['CMD', 'check'] } }),
+      ...(health !== 'none' && { Healthcheck: { Test: ['CMD', 'check'] } }),
     },
     Mounts: [{ Type: 'volume', Name: 'data', Destination: '/var/lib/mysql' }],
-    State: { Running: true, Health: { Status: server.passesAtOnce || isReady() ? 'healthy' : 'unhealthy' } },
+    State: { Running: true, Health: { Status: isReady() ? 'healthy' : health } },
   })
-  let reported: boolean | undefined
+  const listeners = () =>
+    [isReady() ? '0.0.0.0' : (server.listens ?? [])].flat().map(address => ({ address, port: 3306 }))
+  const changes: string[] = []
+  const note = (state: string): void => {
+    // Samples drift by a few seconds.
+    if (changes.at(-1)?.split(' ')[0] !== state) changes.push(`${state} ${Math.floor(seconds() / 10) * 10}`)
+  }
   const ended = awaitInitialization(
     {
-      task: make('Task', { restart: byUpdate ? { byUpdate } : undefined }),
+      task: make('Task', {
+        serviceAnnotations: { labels: { 'compose.service': 'app' } },
+        spec: { container: { mounts: hasData ? [{ type: 'volume', source: 'data' }] : [] } },
+        restart: server.byUpdate ? { byUpdate: true } : undefined,
+      }),
       inspect,
-      listeners: async () => [listens || isReady() ? '0.0.0.0:3306' : '127.0.0.1:3306'],
+      closedPorts: async () =>
+        server.closedPort === undefined || isReady()
+          ? undefined
+          : { ports: [server.closedPort], listeners: listeners(), timeoutMs: 120_000, areRequired: true },
+      readSockets: async () => ({ listeners: listeners(), isConnected: server.isConnected === true }),
       readActivity: async () => new Map([[1, { disk: seconds() * bytesPerSecond, all: 0, command: process }]]),
-      report: async initializing => void (reported = initializing),
+      report: async ({ initializing }) =>
+        note({ true: 'working', false: 'overdue', undefined: 'waiting' }[`${initializing}`]),
       clock,
     },
     new AbortController().signal,
-  ).then(verdict => [verdict, seconds(), reported])
-  await clock.advance(2 * READY_MS)
-  return ended
+  ).then(note)
+  await clock.advance(READY_S * 1000 + 1000)
+  await ended
+  return changes.join(', ')
 }
 
-test('a first start or a recovery is never stopped, but one that listens and idles counts as failing', async () => {
-  assert.deepEqual(await start({}), ['healthy', 200, true])
-  assert.deepEqual(await start({ listens: true }), ['healthy', 200, false])
+test('an idle, unhealthy container is overdue after a minute, and is left running', async () => {
+  for (const byUpdate of [false, true]) {
+    assert.equal(await start({ byUpdate }), 'working 0, overdue 60, healthy 700')
+    assert.equal(await start({ byUpdate, hasData: false }), 'waiting 0, overdue 60, healthy 700')
+  }
 })
 
-test('an update waits for a server that works on its data, and for a database that does not listen yet', async () => {
-  for (const server of [{ bytesPerSecond: 10 }, { listens: true, bytesPerSecond: 1e6 }, { command: 'mariadbd' }])
-    assert.deepEqual(await start({ ...server, byUpdate: true }), ['healthy', 200, true])
+test('a start period holds the idle deadline off', async () => {
+  assert.equal(await start({ health: 'starting' }), 'working 0, waiting 60, healthy 700')
 })
 
-test('a broken update fails after an idle minute, also if it logs its failing checks', async () => {
-  for (const server of [{}, { listens: true, bytesPerSecond: 4096 }])
-    assert.deepEqual(await start({ ...server, byUpdate: true }), ['unhealthy', 60, true])
+test('work on data has no deadline, in a volume or in another server', async () => {
+  for (const server of [{ bytesPerSecond: 10 }, { listens: '0.0.0.0', bytesPerSecond: 1e6 }])
+    assert.equal(await start(server), 'working 0, healthy 700')
+  assert.match(await start({ hasData: false, isConnected: true, bytesPerSecond: 1e6 }), /working 0, healthy 700$/)
 })
 
-test('a database without a health check is ready when it listens, or idles on its Unix socket', async () => {
-  assert.deepEqual(await start({ command: 'mariadbd', hasCheck: false, bytesPerSecond: 10 }), ['healthy', 200, true])
-  assert.deepEqual(await start({ command: 'mariadbd', hasCheck: false }), ['healthy', 60, true])
+test('the progress timeout applies to a wait for another server, and to work without data', async () => {
+  for (const server of [{ isConnected: true }, { bytesPerSecond: 1e6 }])
+    assert.equal(await start({ ...server, hasData: false }), 'waiting 0, healthy 700')
 })
 
-test('a database is not ready during the setup script of its image, even if it idles or its check passes', async () => {
-  const inSetup = { command: 'mariadbd', process: 'bash /usr/local/bin/docker-entrypoint.sh mariadbd ' }
-  for (const server of [{ passesAtOnce: true }, { hasCheck: false }])
-    assert.deepEqual(await start({ ...inSetup, ...server }), ['healthy', 200, true])
+test('a database on the wrong address is overdue, whatever its check says and although it logs', async () => {
+  const wrong = { command: 'mariadbd', listens: '127.0.0.1', bytesPerSecond: 4096, byUpdate: true }
+  assert.equal(await start(wrong), 'working 0, overdue 60, healthy 700')
+  for (const health of ['healthy', 'none'] as const)
+    assert.equal(await start({ ...wrong, health }), 'working 0, overdue 30, healthy 700')
+})
+
+test('a closed port is overdue after the listen timeout, and sooner on loopback', async () => {
+  const server = { hasData: false, health: 'healthy', isConnected: true, listens: '127.0.0.1' } as const
+  assert.equal(await start({ ...server, closedPort: 80 }), 'waiting 0, overdue 120, healthy 700')
+  assert.equal(await start({ ...server, closedPort: 3306 }), 'waiting 0, overdue 30, healthy 700')
+  const migrating = { hasData: false, health: 'none', isConnected: true, closedPort: 80 } as const
+  assert.equal(await start(migrating), 'waiting 0, healthy 700')
+})
+
+test('a database without a health check serves when it listens, or idles on its Unix socket', async () => {
+  assert.equal(await start({ command: 'mariadbd', health: 'none', bytesPerSecond: 10 }), 'working 0, healthy 700')
+  assert.equal(await start({ command: 'mariadbd', health: 'none' }), 'working 0, healthy 60')
+})
+
+test('a database does not serve during the setup script of its image, which may pause but not hang', async () => {
+  const inSetup = { command: 'mariadbd', process: SETUP }
+  for (const health of ['healthy', 'unhealthy', 'none'] as const)
+    assert.equal(await start({ ...inSetup, health }), 'working 0, overdue 600, healthy 700')
   for (const server of [{ command: 'app' }, { process: '/sbin/docker-init -- docker-entrypoint.sh mariadbd ' }])
-    assert.deepEqual(await start({ ...inSetup, passesAtOnce: true, ...server }), ['healthy', 0, undefined])
+    assert.equal(await start({ ...inSetup, health: 'healthy', ...server }), 'healthy 0')
 })

@@ -1,24 +1,26 @@
 /**
- * Waits for a stateful replica (a `shoal up` task with persistent data) to initialise. A server that is killed while it
- * creates its data treats the partial files as complete at its next start, and one that is killed during recovery never
- * finishes it.
+ * The start of a replica of `shoal up`, until it first serves. Its health check does not end it, because a migration or
+ * an import that is cut short leaves data that the next start takes for complete. The node reports whether it makes
+ * progress, and the managers decide.
  */
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
-import { THROWAWAY_LABEL } from '../../src/api/swarm/stack.ts'
 import { isStatefulReplica } from '../../src/api/swarm/volume/data-mounts.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { serverIn } from '../engine/container/database-guard.ts'
-import { hasHealthCheck } from '../engine/container/run/health.ts'
-import { verdictOf, type Verdict } from './container-health.ts'
 import type { Activity, ReadActivity } from '../engine/container/process-activity.ts'
+import { hasHealthCheck } from '../engine/container/run/health.ts'
+import { isLoopback, type TcpSockets } from '../engine/container/tcp-sockets.ts'
+import { verdictOf } from './container-health.ts'
+import { exposedPorts, isOnLoopback, lookIntervalMs, type ClosedPorts } from './port-check.ts'
 
-const POLL_MS = 100
 /** Interval of activity samples. Also delays the first report, so that a quick start costs the managers no write. */
 const SAMPLE_MS = 2_000
-/** A server that has done no work for this long is not initialising. */
+/** How long an unhealthy container may be idle. */
 const IDLE_MS = 60_000
+/** The share of the listen timeout for a server that has its port on loopback, and so is hardly still starting. */
+const LOOPBACK_SHARE = 1 / 4
 /** I/O bytes per sample from which a server counts as busy: more than serving and logging a health check takes. */
 const BUSY_BYTES = { disk: 2 ** 19, all: 2 ** 23 }
 /** The official images' script, which creates the data with a temporary server and then becomes the real one. */
@@ -27,83 +29,172 @@ const SETUP_SCRIPT = /^\S*sh \S*docker-entrypoint\.sh /
 export interface Initialization {
   readonly task: Task
   readonly inspect: () => Promise<ContainerInspectResponse>
-  /** Where the process listens, as `ADDRESS:PORT`. */
-  readonly listeners: (pid: number) => Promise<readonly string[]>
+  readonly closedPorts: (container: ContainerInspectResponse) => Promise<ClosedPorts | undefined>
+  readonly readSockets: (pid: number) => Promise<TcpSockets>
   readonly readActivity: ReadActivity
-  /**
-   * Called after each sample, with TaskStatus.initializing. True: the server must not be interrupted. False: it is idle
-   * and unhealthy. Undefined: neither.
-   */
-  readonly report: (initializing: boolean | undefined, container: ContainerInspectResponse) => Promise<void>
+  /** Called after each sample. */
+  readonly report: (progress: Progress, container: ContainerInspectResponse) => Promise<void>
   readonly clock: Clock
 }
 
-/** Whether the end of the task's initialisation can be seen: by its health check, or by a database's port. */
-export function mayInitialize(task: Task, container: ContainerInspectResponse): boolean {
-  return isStatefulReplica(task) && (hasHealthCheck(container.Config) || isDatabaseWithPort(task, container))
+export interface Progress {
+  /** True: it works on its data. False: it is idle past its deadline. Undefined: the progress timeout applies. */
+  readonly initializing: boolean | undefined
+  /** The ports that it is waited for, once its health check passes. */
+  readonly closed: ClosedPorts | undefined
 }
 
-function isDatabaseWithPort(task: Task, container: ContainerInspectResponse): boolean {
-  const hasPort = Object.keys(container.Config?.ExposedPorts ?? {}).length > 0
-  return hasPort && updateLabelsOf(task.serviceAnnotations).listenTimeoutMs > 0 && serverIn(container) !== undefined
-}
+/** What keeps a running container from serving. */
+type Obstacle =
+  | { readonly kind: 'health-check' | 'database-setup' | 'database-start' }
+  | { readonly kind: 'ports' | 'ports-on-loopback'; readonly closed: ClosedPorts }
 
-/**
- * Waits until the container is ready or has exited. A failing health check ends the wait only once the server is idle,
- * and only during an update, which can roll back, or if the service runs on a throwaway copy of its data.
- */
-export async function awaitInitialization(initialization: Initialization, signal: AbortSignal): Promise<Verdict> {
-  const { task, clock } = initialization
-  const mayFail = task.restart?.byUpdate === true || THROWAWAY_LABEL in (task.serviceAnnotations?.labels ?? {})
+/** Waits until the container serves or has ended. */
+export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<'healthy' | 'ended'> {
+  const { task, clock } = start
   const beganMs = clock.monotonicMs()
-  const listenLimitMs = task.restart === undefined ? Infinity : updateLabelsOf(task.serviceAnnotations).listenTimeoutMs
-  let [lastSampleAtMs, lastBusyAtMs] = [beganMs, beganMs]
-  let sample: Activity = new Map()
-  for (; ; await clock.sleep(POLL_MS, signal)) {
-    const container = await initialization.inspect()
-    const [verdict, hasCheck, nowMs] = [verdictOf(container), hasHealthCheck(container.Config), clock.monotonicMs()]
-    if (verdict === 'ended') return verdict
-    const isSampleDue = nowMs - lastSampleAtMs >= SAMPLE_MS
-    if (hasCheck && verdict !== 'healthy' && !isSampleDue) continue
-    const listens = (await initialization.listeners(container.State?.Pid ?? 0)).some(
-      each => !/^(127\.|\[::1\])/.test(each),
-    )
-    // Without a health check, also stop waiting for a port on idleness or timeout: a database may serve only a Unix
-    // socket.
-    const isWaitOver = listens || nowMs - lastBusyAtMs >= IDLE_MS || nowMs - beganMs >= listenLimitMs
-    const seemsReady = hasCheck ? verdict === 'healthy' : isWaitOver
-    if (seemsReady && (listens || !(await isInSetup(initialization, container)))) return 'healthy'
+  const work = new WorkWatch(start)
+  let waiting: { readonly kind: Obstacle['kind']; readonly sinceMs: number } | undefined
+  for (; ; await clock.sleep(lookIntervalMs(clock.monotonicMs() - beganMs), signal)) {
+    const container = await start.inspect()
+    if (verdictOf(container) === 'ended') return 'ended'
+    const { isSampleDue } = work
+    const obstacle = await findObstacle(start, container, isSampleDue)
+    if (obstacle === undefined) return 'healthy'
+    if (waiting?.kind !== obstacle.kind) waiting = { kind: obstacle.kind, sinceMs: clock.monotonicMs() }
+    const waitedMs = clock.monotonicMs() - waiting.sinceMs
+    if (isSampleDue) await work.sample(container)
+    if (isWaived(task, obstacle, waitedMs, work)) return 'healthy'
     if (!isSampleDue) continue
-    const before = sample
-    sample = await initialization.readActivity(container.Id ?? '')
-    lastSampleAtMs = nowMs
-    if (wasBusy(before, sample, listens)) lastBusyAtMs = nowMs
-    // A data import may be idle while it waits for something else. Common images open their port only after it.
-    const isInitializing =
-      nowMs - lastBusyAtMs < IDLE_MS || (!listens && (!mayFail || serverIn(container) !== undefined))
-    if (!isInitializing && verdict === 'unhealthy' && mayFail) return verdict
-    await initialization.report(isInitializing || (verdict === 'unhealthy' ? false : undefined), container)
+    const closed = 'closed' in obstacle ? obstacle.closed : undefined
+    await start.report({ initializing: judge(task, container, obstacle, waitedMs, work), closed }, container)
   }
 }
 
-/**
- * Whether a database image's entrypoint script is still running. Usual health checks, such as `pg_isready` without
- * `-h`, already pass at that stage.
- */
-async function isInSetup(
-  { task, readActivity }: Initialization,
+/** @param isThorough also look for a database's setup while the health check fails */
+async function findObstacle(
+  start: Initialization,
   container: ContainerInspectResponse,
-): Promise<boolean> {
-  if (!isDatabaseWithPort(task, container)) return false
-  return [...(await readActivity(container.Id ?? '')).values()].some(({ command }) => SETUP_SCRIPT.test(command))
+  isThorough: boolean,
+): Promise<Obstacle | undefined> {
+  if (verdictOf(container) !== 'healthy') {
+    const isInSetup = isThorough && (await databaseObstacle(start, container))?.kind === 'database-setup'
+    return { kind: isInSetup ? 'database-setup' : 'health-check' }
+  }
+  const database = await databaseObstacle(start, container)
+  if (database !== undefined && database.kind !== 'database-start') return database
+  const closed = await start.closedPorts(container)
+  return closed === undefined ? database : portObstacle(closed)
+}
+
+function portObstacle(closed: ClosedPorts): Obstacle {
+  return closed.areRequired && isOnLoopback(closed)
+    ? { kind: 'ports-on-loopback', closed: { ...closed, timeoutMs: closed.timeoutMs * LOOPBACK_SHARE } }
+    : { kind: 'ports', closed }
+}
+
+/**
+ * Why a database does not serve other containers. It publishes no port, and usual health checks, such as `pg_isready`
+ * without `-h`, pass over its Unix socket: during its image's setup script, and whichever address it listens on.
+ */
+async function databaseObstacle(
+  { task, readSockets, readActivity }: Initialization,
+  container: ContainerInspectResponse,
+): Promise<Obstacle | undefined> {
+  const [ports, timeoutMs] = [exposedPorts(container), updateLabelsOf(task.serviceAnnotations).listenTimeoutMs]
+  if (ports.length === 0 || timeoutMs === 0 || !isStatefulReplica(task) || serverIn(container) === undefined)
+    return undefined
+  const { listeners } = await readSockets(container.State?.Pid ?? 0)
+  if (listeners.some(({ address }) => !isLoopback(address))) return undefined
+  const processes = [...(await readActivity(container.Id ?? '')).values()]
+  if (processes.some(({ command }) => SETUP_SCRIPT.test(command))) return { kind: 'database-setup' }
+  if (task.restart?.byUpdate === true && isOnLoopback({ ports, listeners }))
+    return portObstacle({ ports, listeners, timeoutMs, areRequired: true })
+  return hasHealthCheck(container.Config) ? undefined : { kind: 'database-start' }
+}
+
+/** Whether the container serves after all: it may have given up a port, and a database may have only a Unix socket. */
+function isWaived(task: Task, obstacle: Obstacle, waitedMs: number, work: WorkWatch): boolean {
+  if ('closed' in obstacle) return !obstacle.closed.areRequired && waitedMs >= obstacle.closed.timeoutMs
+  if (obstacle.kind !== 'database-start') return false
+  const { listenTimeoutMs } = updateLabelsOf(task.serviceAnnotations)
+  return work.idleMs >= IDLE_MS || (task.restart !== undefined && waitedMs >= listenTimeoutMs)
+}
+
+/** The value of TaskStatus.initializing. */
+function judge(
+  task: Task,
+  container: ContainerInspectResponse,
+  obstacle: Obstacle,
+  waitedMs: number,
+  work: WorkWatch,
+): boolean | undefined {
+  // A setup script may pause, but must not hang.
+  if (obstacle.kind === 'database-setup')
+    return work.idleMs < (updateLabelsOf(task.serviceAnnotations).progressTimeoutMs || Infinity)
+  // A connection explains idleness, as during a long SQL statement, but not that a server listens in the wrong place.
+  const listensElsewhere = 'closed' in obstacle && obstacle.closed.listeners.length > 0
+  const quietMs = listensElsewhere ? work.idleMs : Math.min(work.idleMs, work.unconnectedMs)
+  const isOverdue =
+    'closed' in obstacle
+      ? obstacle.closed.areRequired && Math.min(quietMs, waitedMs) >= obstacle.closed.timeoutMs
+      : verdictOf(container) === 'unhealthy' && quietMs >= IDLE_MS
+  if (isOverdue) return false
+  return work.isOnData ? true : undefined
+}
+
+/** Samples what a container's processes do. Its start counts as work. */
+class WorkWatch {
+  readonly #start: Initialization
+  #activity: Activity = new Map()
+  #sampledAtMs: number
+  #busyAtMs: number
+  #connectedAtMs = -Infinity
+  #onDataAtMs: number
+
+  constructor(start: Initialization) {
+    this.#start = start
+    this.#sampledAtMs = this.#busyAtMs = start.clock.monotonicMs()
+    this.#onDataAtMs = isStatefulReplica(start.task) ? this.#busyAtMs : -Infinity
+  }
+
+  get isSampleDue(): boolean {
+    return this.#start.clock.monotonicMs() - this.#sampledAtMs >= SAMPLE_MS
+  }
+
+  get idleMs(): number {
+    return this.#sampledAtMs - this.#busyAtMs
+  }
+
+  /** The time since it last had a connection to another server. */
+  get unconnectedMs(): number {
+    return this.#sampledAtMs - this.#connectedAtMs
+  }
+
+  /** Whether it has lately been busy with data that outlasts it: in its own mounts, or in another server. */
+  get isOnData(): boolean {
+    return this.#sampledAtMs - this.#onDataAtMs < IDLE_MS
+  }
+
+  async sample({ Id = '', State }: ContainerInspectResponse): Promise<void> {
+    const { task, clock, readSockets, readActivity } = this.#start
+    const [before, { listeners, isConnected }] = [this.#activity, await readSockets(State?.Pid ?? 0)]
+    this.#activity = await readActivity(Id)
+    const nowMs = (this.#sampledAtMs = clock.monotonicMs())
+    if (isConnected) this.#connectedAtMs = nowMs
+    // A server that listens also writes logs and statistics. Before that, any write to its data counts.
+    const diskBytes = listeners.length === 0 && isStatefulReplica(task) ? 1 : BUSY_BYTES.disk
+    if (grown(before, this.#activity, 'all') < BUSY_BYTES.all && grown(before, this.#activity, 'disk') < diskBytes)
+      return
+    this.#busyAtMs = nowMs
+    if (isConnected || isStatefulReplica(task)) this.#onDataAtMs = nowMs
+  }
 }
 
 /**
  * Compares only processes that are in both samples, which excludes health checks. A parent's counters include its
  * exited children.
  */
-function wasBusy(before: Activity, now: Activity, listens: boolean): boolean {
-  const grown = (kind: keyof typeof BUSY_BYTES): number =>
-    [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)
-  return grown('all') >= BUSY_BYTES.all || grown('disk') >= (listens ? BUSY_BYTES.disk : 1)
+function grown(before: Activity, now: Activity, kind: keyof typeof BUSY_BYTES): number {
+  return [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)
 }

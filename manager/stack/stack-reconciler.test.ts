@@ -232,6 +232,26 @@ test('a rollback and a drain wait for a running migration', async () => {
   assert.equal(shop.images(), 'v1 v1')
 })
 
+test('a rollback waits for a task that works on its data, and stops one that is idle past its deadline', async () => {
+  const shop = await createShop()
+  await shop.deploy({ api: 'v1', db: 'v1' })
+  await shop.deploy({ api: 'bad', db: 'stuck' }, ROLLS_BACK, 0)
+  const starting = () => shop.world.live().find(task => task.spec?.container?.image === 'stuck')
+  const report = (initializing: boolean) =>
+    shop.world.store.update(tx => {
+      const task = starting() ?? assert.fail('it was stopped')
+      tx.update('task', { ...task, status: make('TaskStatus', { ...task.status, initializing }) })
+    })
+  while (stateOf(starting() ?? {}) !== 'starting') await shop.pass(500)
+  await report(true)
+  await shop.pass(MINUTE_MS)
+  await shop.world.wait(20 * MINUTE_MS)
+  assert.equal(shop.revisions()[1]?.rollbackNote, 'shop_db to finish initialising')
+  await report(false)
+  await shop.pass(MINUTE_MS)
+  assert.equal(shop.images(), 'v1 v1')
+})
+
 test('a drain leaves a database running for the migration that depends on it', async () => {
   const shop = await createShop()
   await shop.deploy({

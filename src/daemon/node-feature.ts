@@ -1,6 +1,6 @@
 import type { Agent } from '../../agent/agent.ts'
 import type { LocalEngine } from '../../agent/engine/local-engine.ts'
-import type { PortProbe } from '../../agent/exec/await-ports.ts'
+import type { PortProbe } from '../../agent/exec/port-check.ts'
 import type { IngressProxy, VolumeGate } from '../../agent/exec/feature-hooks.ts'
 import type { TaskImages, TaskImagesOptions } from '../../agent/exec/pull-image.ts'
 import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'

@@ -379,7 +379,7 @@ export interface TaskStatus {
   readonly healthOutput?: string
   /** the task runs, but probably not as intended */
   readonly warning?: string
-  /** Of a starting replica with data. true: it must not be interrupted. false: it is idle and unhealthy. */
+  /** Of a starting replica of `shoal up`. true: it must not be interrupted. false: it is idle past its deadline. */
   readonly initializing?: boolean
   /** the server that its node has recognised in its container, such as "Redis" */
   readonly database?: string

@@ -37,6 +37,14 @@ test('an unreplaced failed task, and a task without a suitable node, count as fa
   assert.equal(progressOf(SERVICE, waiting, NEW).failure?.afterMs, 10_000)
 })
 
+test("a starting task's message is shown, and is the reason once it is overdue", () => {
+  const Status = { State: 'starting', Message: 'starting; health check: no route' } as const
+  const waiting = progressOf(SERVICE, [task('1', 'starting', { Status })], NEW)
+  assert.deepEqual([waiting.note, waiting.failure], [Status.Message, undefined])
+  const overdue = task('1', 'starting', { Status: { ...Status, Initializing: false } })
+  assert.equal(progressOf(SERVICE, [overdue], NEW).failure?.reason, Status.Message)
+})
+
 test('a paused or rolled back update is a failure', () => {
   const tasks = [task('1', 'running'), task('2', 'running')]
   const reasonOf = (UpdateStatus: Service['UpdateStatus'], earlier = NEW): string | undefined =>

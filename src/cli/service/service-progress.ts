@@ -137,11 +137,10 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
     const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...taskRef }
   }
-  // `Initializing` is set only on a starting task that has data. True: it is initialising that data, and must not be
-  // interrupted. False: it is idle and unhealthy.
+  // `Initializing` is false for a replica of `shoal up` that does not serve, and is idle past its deadline.
   const unhealthy = live.find(({ Status }) => Status?.Initializing === false)
   if (unhealthy !== undefined) {
-    const reason = `${unhealthy.Status?.Message}. It is left running, without traffic`
+    const reason = unhealthy.Status?.Message ?? ''
     return { reason, afterMs: 0, isFinal: false, taskId: unhealthy.ID }
   }
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
@@ -233,7 +232,8 @@ export function describeTaskEnd(service: Service, task: Task, times = 1): string
 
 function noteOf(live: readonly Task[], failed: Task | undefined): string {
   const waiting = live.find(task => stateOf(task) !== 'running')
-  if (waiting?.Status?.Initializing !== undefined) return waiting.Status.Message ?? ''
+  const { State, Message = '', Err } = waiting?.Status ?? {}
+  if (State === 'starting' && Message !== '' && !Err && (Message !== State || failed === undefined)) return Message
   const error = waiting?.Status?.Err || failed?.Status?.Err || ''
   const state = waiting === undefined ? '' : stateOf(waiting)
   return [state, error].filter(text => text !== '').join(': ')

@@ -5,6 +5,7 @@ import type {
   TaskStatus as StatusJson,
 } from '../../api/engine/swarm-json.ts'
 import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/generated/objects.ts'
+import { isComposeReplica } from '../../api/swarm/stack.ts'
 import { isTaskDesired, isTaskLive, WARNING_PREFIX } from '../../api/swarm/task-state.ts'
 import { memoize } from '../../base/memoize.ts'
 import { annotationsToJson, genericToJson, metaToJson } from './common.ts'
@@ -53,16 +54,19 @@ function evictionToJson({ eviction, status }: Task): StatusJson {
 }
 
 /** The status message, with the reason of a move on both the old and the new task, and what its volumes lost. */
-function messageOf({ status, move, restart, volumes, standby, desiredState, leavingSinceMs }: Task): string {
+function messageOf(task: Task): string {
+  const { status, move, restart, volumes, standby, desiredState, leavingSinceMs } = task
   if (leavingSinceMs !== undefined && isTaskDesired({ desiredState }) && isTaskLive({ status }))
     return 'leaving its node: it runs until it has finished or a successor is ready'
   if (standby === true && desiredState === 'running') return 'on standby: the update gives it no traffic'
-  const start = status?.state === 'starting' && status.initializing !== undefined ? startText(status) : status?.message
+  const start = status?.state === 'starting' && isComposeReplica(task) ? startText(status) : status?.message
   return [start, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
 }
 
-function startText({ initializing, healthOutput }: TaskStatus): string {
-  const state = initializing === true ? 'starting, and may be initialising its data' : 'its health check keeps failing'
+function startText({ initializing, healthOutput, message, err }: TaskStatus): string {
+  if (initializing === false && err !== '') return err
+  const progress = initializing === true ? 'starting, and may be initialising its data' : message
+  const state = initializing === false ? 'its health check keeps failing' : progress
   return healthOutput === undefined ? state : `${state}; health check: ${healthOutput}`
 }
 

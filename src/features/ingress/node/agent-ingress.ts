@@ -1,5 +1,6 @@
 import { Socket } from 'node:net'
-import type { PortProbe } from '../../../../agent/exec/await-ports.ts'
+import { NO_SOCKETS, readTcpSockets } from '../../../../agent/engine/container/tcp-sockets.ts'
+import type { PortProbe } from '../../../../agent/exec/port-check.ts'
 import type { IngressProxy } from '../../../../agent/exec/feature-hooks.ts'
 import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
 import type { ChallengeZone } from '../../../../agent/network/dns/challenge-answer.ts'
@@ -11,7 +12,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { AgentDeps, AgentIngress } from '../../../daemon/node-feature.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { DashboardListener, DashboardTunnel } from './dashboard-tunnel.ts'
-import { ingressPaths, listeningSockets } from './local-ingress.ts'
+import { ingressPaths } from './local-ingress.ts'
 import { waitForConnect } from './probe-socket.ts'
 import { ProxyController } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
@@ -117,9 +118,6 @@ function portProbe(deps: {
         return (error as NodeJS.ErrnoException).code === 'ECONNRESET'
       }
     },
-    listeners: async pid =>
-      (await listeningSockets(pid).catch(() => [])).map(
-        ({ address, port }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
-      ),
+    sockets: pid => readTcpSockets(pid).catch(() => NO_SOCKETS),
   }
 }

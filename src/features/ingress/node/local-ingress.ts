@@ -1,7 +1,6 @@
-import { readFile } from 'node:fs/promises'
 import { Socket } from 'node:net'
-import { endianness } from 'node:os'
 import { join } from 'node:path'
+import { readTcpSockets } from '../../../../agent/engine/container/tcp-sockets.ts'
 import type { Engine } from '../../../../agent/engine/engine.ts'
 import type { IngressProxy } from '../../../../agent/exec/feature-hooks.ts'
 import type { NetnsSockets } from '../../../../agent/kernel/dns-sockets.ts'
@@ -10,7 +9,6 @@ import type { NetworkTable } from '../../../api/generated/dispatcher.ts'
 import { WorkQueue } from '../../../base/async/work-queue.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { ipOfBytes } from '../../../base/ip-address.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { ListeningSocket, LogRequest, IngressDiagnostics, ProbeRequest, ProbeResult } from './node-ingress.ts'
 import { AccessLogFiles } from './proxy/access-log-files.ts'
@@ -27,10 +25,6 @@ import { ResponseCounter } from './report-responses.ts'
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
 const REPORTED_SOCKETS_MAX = 20
-/** Matches the local address and port of a row of /proc/net/tcp in state LISTEN. */
-const LISTENING_SOCKET_ROW = /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ 0A /gm
-/** Address of the embedded DNS server inside containers. */
-const EMBEDDED_DNS_ADDRESS = '127.0.0.11'
 
 interface IngressDiagnosticsDeps {
   /** HAProxy's runtime folder. */
@@ -109,7 +103,7 @@ export class LocalIngressDiagnostics implements IngressDiagnostics {
     const { Config, State } = await this.#deps.containers.inspect(task)
     if (Config?.Labels?.[TASK_LABEL] === undefined || !State?.Pid)
       throw new ShoalError('not-found', 'no-such-container', `No such container: ${task}`)
-    return listeningSockets(State.Pid)
+    return (await readTcpSockets(State.Pid)).listeners.slice(0, REPORTED_SOCKETS_MAX)
   }
 
   async traffic(): Promise<NodeTraffic> {
@@ -131,21 +125,4 @@ export function ingressPaths(execRoot: string): {
     folder: join(execRoot, 'http-ingress'),
     netnsOf: networkId => join(execRoot, 'netns', `${SANDBOX_PREFIX}${networkId}`),
   }
-}
-
-/** The TCP sockets that listen in the network namespace of a process. */
-export async function listeningSockets(pid: number): Promise<readonly ListeningSocket[]> {
-  // A kernel without IPv6 has no tcp6 file.
-  const tables = await Promise.all([
-    readFile(`/proc/${pid}/net/tcp`, 'latin1'),
-    readFile(`/proc/${pid}/net/tcp6`, 'latin1').catch(() => ''),
-  ])
-  return [...tables.join('\n').matchAll(LISTENING_SOCKET_ROW)]
-    .map(([, address = '', port = '']) => {
-      const words = Buffer.from(address, 'hex')
-      return { address: ipOfBytes(endianness() === 'LE' ? words.swap32() : words), port: parseInt(port, 16) }
-    })
-    .filter(({ address }) => address !== EMBEDDED_DNS_ADDRESS)
-    .sort((a, b) => a.port - b.port)
-    .slice(0, REPORTED_SOCKETS_MAX)
 }
