@@ -5,6 +5,7 @@ import { after, before, describe, test } from 'node:test'
 import { dispose } from '../../../support/dispose.ts'
 import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
 import { Lab } from '../../../support/lab.ts'
+import { importPostgres } from '../../../support/postgres.ts'
 import { eventually } from '../../../support/until.ts'
 
 const WAIT_MS = 120_000
@@ -14,11 +15,12 @@ const running = (script: string) => ({ ...SLEEPER, command: ['sh', '-c', script]
 let lab: Lab
 before(async () => {
   lab = await Lab.up('shoalservers', 2)
-  await lab.form(2, 1)
+  await Promise.all([importPostgres(lab, [1, 2]), lab.form(2, 1)])
+  assert.equal((await lab.shoal(1, 'swarm', 'update', '--http-ingress=true')).status, 0)
 })
 after(async () => dispose(lab))
 
-describe('servers under shoal up', { concurrency: 3 }, () => {
+describe('servers under shoal up', { concurrency: 4 }, () => {
   test('an update that never becomes healthy is still rolled back', async () => {
     const project = new LabProject(lab, 'broken')
     const checked = (check: string) => ({ ...running('exec httpd -f'), healthcheck: { test: check, interval: '2s' } })
@@ -31,7 +33,10 @@ describe('servers under shoal up', { concurrency: 3 }, () => {
   test('neither a rollback nor a change interrupts an import', async () => {
     const project = new LabProject(lab, 'import')
     const healthcheck = { test: 'test -e /data/done', interval: '1s', retries: 1 }
-    const db = { ...running('mkdir /data/begun && exec sleep 900'), healthcheck }
+    const db = {
+      ...running('mkdir /data/begun && while :; do date >>/data/rows; sync /data/rows; sleep 1; done'),
+      healthcheck,
+    }
     project.save({ services: { web: SLEEPER } })
     await project.run('up -q')
     project.save({ services: { web: { ...SLEEPER, command: 'sh -c "sleep 4; false"' }, db }, ...DATA })
@@ -45,19 +50,88 @@ describe('servers under shoal up', { concurrency: 3 }, () => {
     assert.match(await failing, /Waiting for import_db to finish initialising[^]*was rolled back/)
   })
 
-  test('a server on its host name answers, and one on localhost is not up', async () => {
+  const on = (address: string, port: number) => ({
+    ...SLEEPER,
+    command: ['sh', '-c', `echo hello >/tmp/index.html; exec httpd -f -h /tmp -p ${address}:80`],
+    ports: [`${port}:80`, `${port + 1000}:443`],
+    healthcheck: { test: 'pidof httpd', interval: '1s' },
+    deploy: { labels: { 'shoal.update.listen-timeout': '12s' } },
+  })
+
+  test('a server on its host name answers, and a healthy version on localhost does not replace it', async () => {
     const project = new LabProject(lab, 'listen')
-    const on = (address: string, port: number) => ({
-      ...SLEEPER,
-      command: ['sh', '-c', `echo hello >/tmp/index.html; exec httpd -f -h /tmp -p ${address}:80`],
-      ports: [`${port}:80`],
-    })
-    const local = { ...on('127.0.0.1', 8081), deploy: { labels: { 'shoal.update.listen-timeout': '3s' } } }
-    project.save({ services: { named: on('$$(hostname -i)', 8080), local } })
-    const said = await project.run('up -q', 1)
-    assert.match(said, /is deployed, but listen_local does not answer on 0\.0\.0\.0:80: it listens on 127\.0\.0\.1:80 /)
-    assert.match(said, /:8081\/ \(does not answer\)/)
+    project.save({ services: { web: on('$$(hostname -i)', 8080) } })
+    await project.run('up -q')
+    const task = await project.run('service ps -q listen_web')
+    project.save({ services: { web: on('127.0.0.1', 8080) } })
+    assert.match(
+      await project.run('up -q', 1),
+      /no connection to port 80[^]*it listens on 127\.0\.0\.1:80[^]*rolled back/,
+    )
+    assert.equal(await project.run('service ps -q -f desired-state=running listen_web'), task)
     for (const host of [1, 2]) assert.equal(await lab.fetch(host, 8080), 'hello')
+  })
+
+  test('a first deployment on localhost is stored as failed', async () => {
+    const project = new LabProject(lab, 'local')
+    project.save({ services: { web: on('127.0.0.1', 8081) } })
+    assert.match(await project.run('up -q --no-rollback', 1), /within 3 s: it listens on 127\.0\.0\.1:80/)
+    assert.match(await project.run('stack history local'), /failed/)
+  })
+
+  for (const [name, host, reason] of [
+    ['passes', '/tmp', /no connection to port 5432 within 30 s: it listens on 127\.0\.0\.1:5432/],
+    ['fails', '$$(hostname -i)', /keeps failing[^]*Connection refused/],
+  ] as const)
+    test(`a PostgreSQL on the wrong address is rolled back if its health check ${name}`, async context => {
+      const project = new LabProject(lab, name)
+      const db = (address: string) => ({
+        ...{ image: 'postgres', pull_policy: 'never', volumes: ['data:/data'], expose: [5432] },
+        command: ['sh', '-c', `sed s/0.0.0.0/${address}/ /entrypoint >/entrypoint2; exec sh /entrypoint2 postgres`],
+        environment: { PGDATA: '/data/pg' },
+        healthcheck: { test: `psql -U postgres -h ${host} -c 'select 1'`, interval: '2s' },
+      })
+      project.save({ services: { db: db('0.0.0.0') }, ...DATA })
+      await project.run('up -q')
+      project.save({ services: { db: db('127.0.0.1') }, ...DATA })
+      const beganMs = Date.now()
+      const said = await project.run('up -q', 1)
+      context.diagnostic(`failed and rolled back in ${Date.now() - beganMs} ms\n${said}`)
+      assert.match(said, reason)
+      assert.match(said, /was rolled back to revision 1/)
+    })
+
+  test('a migration that waits for its database outlasts its health check and the idle deadline', async () => {
+    const project = new LabProject(lab, 'migrate')
+    const db = running('exec nc -ll -p 5432 -e sh -c "cat >>/data/log"')
+    const migrate = 'until echo | nc db 5432; do sleep 1; done; (echo begin; sleep 70; echo end) | nc db 5432'
+    const healthcheck = { test: 'pidof httpd || ! echo still migrating', interval: '1s', retries: 1 }
+    const web = { ...SLEEPER, command: ['sh', '-c', `${migrate}; exec httpd -f`], healthcheck }
+    project.save({ services: { db, web }, ...DATA })
+    assert.match(await project.run('up'), /migrate_web: 0 of 1 \(starting; health check: still migrating\)/)
+    assert.equal(await project.run('compose exec db cat /data/log'), 'begin\nend')
+  })
+
+  test('a replica that restarts and stays unhealthy is reported, and reached except by the HTTP ingress', async () => {
+    const project = new LabProject(lab, 'setup')
+    const web = {
+      ...running('echo hello >/data/index.html; exec httpd -f -h /data'),
+      ports: ['8082:80'],
+      healthcheck: { test: '! cat /data/broken', interval: '1s', retries: 1 },
+      deploy: { labels: { 'shoal.http': 'setup.test', 'shoal.http.tls': 'off' } },
+    }
+    project.save({ services: { web, peer: SLEEPER }, ...DATA })
+    await project.run('up -q')
+    await project.run('compose exec web sh -c "echo not installed >/data/broken"')
+    const status = async () =>
+      /setup_web is down[^]*not healthy yet[^]*not installed/.exec((await lab.shoal(1, 'status')).stdout) ?? undefined
+    await eventually('status names the check', WAIT_MS, status, 3_000)
+    for (const host of [1, 2]) assert.equal(await lab.fetch(host, 8082), 'hello')
+    for (const name of ['web', 'tasks.web'])
+      assert.equal(await project.run(`compose exec peer wget -qO- ${name}`), 'hello')
+    const curl = ['curl', '-si', '-H', 'Host: setup.test', 'http://10.99.0.1/']
+    assert.match((await lab.lab('client', ...curl)).stdout, /^HTTP\S+ 503/)
+    assert.equal((await project.run('service ps -q setup_web')).split('\n').length, 2)
   })
 
   test('a built database gets no second replica, one-off server or container, but its client runs', async () => {

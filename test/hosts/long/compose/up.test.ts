@@ -194,7 +194,7 @@ test('a short migration runs again when it changes, and a rollback after its fai
 
 test('the output of a failing health check is shown, and the remedy for a port that is taken', async () => {
   const check = 'healthcheck: { test: "echo port closed; false", interval: 100ms, retries: 1 }'
-  const web = (keys: string): string => `services: { web: { image: busybox, init: true, command: sleep 60, ${keys} } }`
+  const web = (keys: string): string => `services: { web: { image: busybox, init: true, command: sleep 900, ${keys} } }`
   const sick = developer.folder('sick', { 'compose.yaml': web(`restart: "no", ${check}`) })
   assert.match(await sick.shoal(1, 'up'), /Its health check printed:\n {2}port closed/)
   sick.save({ 'compose.yaml': web('ports: ["8080:80"]') })

@@ -129,7 +129,8 @@ test('parting a service from its data waits for a yes to that commit, and prunin
 test('a commit that would take a port from a program of the host waits for a yes', async () => {
   await world.lab.lab('exec', '1', 'busybox', 'httpd', '-p', '8090', '-h', '/usr/share/doc')
   const repository = world.server.create('ports')
-  const commit = repository.push('First', { 'compose.yaml': sleeperFile('ports: ["8090:80"]') })
+  const file = sleeperFile('ports: ["8090:80"]').replace('[sleep, "9999"]', '[httpd, -f]')
+  const commit = repository.push('First', { 'compose.yaml': file })
   await world.follow('ports', repository)
   const { Output = '' } = await world.reaches('ports', 'unconfirmed', commit)
   assert.match(Output, /service ports_app would take port 8090\/tcp from busybox on h1/)
