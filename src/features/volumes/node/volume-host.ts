@@ -81,6 +81,18 @@ export async function containersMounting(
   }))
 }
 
+/**
+ * Whether a task starts only after a stopping container of its volumes has ended. Two databases on the same files would
+ * lose writes, and a job that reads them is to see the last ones. A server that only reads, or whose neighbour only
+ * reads, harms nothing.
+ * @param written the volumes that the task writes
+ */
+export function mustOutwait(task: Task, written: readonly string[], stopping: MountingContainer): boolean {
+  if (stopping.service === task.serviceAnnotations?.name) return true
+  const runsOnce = task.oneOff !== undefined || task.jobIteration !== undefined
+  return stopping.writes.some(name => runsOnce || written.includes(name))
+}
+
 /** Filters `names` to the volumes that are mounted read-write. */
 export function writableVolumeNames(
   names: readonly string[],

@@ -28,7 +28,7 @@ import { snapshotTaker } from './take-snapshot.ts'
 import { createTransferJobFinder } from './transfer/transfer-jobs.ts'
 import { RSYNC_TRANSPORT, type Transport } from './transfer/transport.ts'
 import { TreeStore, type TreeRetention } from './tree-store.ts'
-import { writableVolumeNames, containersMounting, type VolumeHost } from './volume-host.ts'
+import { mustOutwait, writableVolumeNames, containersMounting, type VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
 const RECONNECT_MAX_MS = 5_000
@@ -343,13 +343,15 @@ async function checkOtherWriters(
 ): Promise<WriterCheckResult> {
   const others = (await containersMounting(host, volumes.map(volumeName))).filter(({ id }) => id !== containerId)
   if (others.length === 0) return {}
-  // Wait for containers that are still stopping. The managers do not wait for tasks of a node that was down, or of a
-  // removed service, and two databases on the same files would lose writes.
-  const stopping = others.find(({ taskId }) => taskId !== '' && !wantedTaskIds.includes(taskId))
-  if (stopping !== undefined) return { waitReason: `container ${stopping.name} has not stopped yet` }
   const { Image, Mounts } = await host.engine.containers.inspect(containerId)
+  const written = writableVolumeNames(volumes.map(volumeName), Mounts)
+  // The managers do not wait for tasks of a node that was down, or of a removed service.
+  const stopping = others.find(
+    other => other.taskId !== '' && !wantedTaskIds.includes(other.taskId) && mustOutwait(task, written, other),
+  )
+  if (stopping !== undefined) return { waitReason: `container ${stopping.name} has not stopped yet` }
   const shared = volumes
-    .filter(volume => writableVolumeNames([volumeName(volume)], Mounts).length > 0)
+    .filter(volume => written.includes(volumeName(volume)))
     .flatMap(volume => {
       const [name, { hasSingleWriter }] = [volumeName(volume), settingsOf(volume)]
       return others.filter(({ writes }) => writes.includes(name)).map(other => ({ name, hasSingleWriter, other }))

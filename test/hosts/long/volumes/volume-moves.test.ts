@@ -141,6 +141,23 @@ test('a stack finds data that it did not make, also after it is removed, until t
   assert.deepEqual(readdirSync(cluster.dataOf(host, 'shop_db')), [])
 })
 
+test('a reader is restarted while a writer that was scaled to zero is still stopping', async () => {
+  const stop = 'touch /data/stopping; until [ -e /data/go ]; do sleep 0.1; done; exit'
+  const script = `trap '${stop}' TERM; while :; do sleep 0.1; done`
+  await cluster.create('encoder', ['videos'], '--stop-grace-period', '5m', 'busybox', 'sh', '-c', script)
+  const host = await cluster.hostOf('encoder')
+  const reads = ['--mount', 'src=videos,dst=/data,readonly', '--restart-delay', '0s', '--stop-grace-period', '0s']
+  await cluster.create('files', [], ...reads, 'busybox', 'sleep', '1000')
+  const reader = (): Promise<string> => lab.ok(host, 'ps', '-q', '--filter', 'name=files')
+  const first = await eventually('the reader runs', WAIT_MS, async () => (await reader()) || undefined)
+  await cluster.docker('service', 'scale', '-d', 'encoder=0')
+  const data = cluster.dataOf(host, 'videos')
+  await eventually('the writer is stopping', WAIT_MS, async () => existsSync(join(data, 'stopping')) || undefined)
+  await lab.ok(host, 'kill', first)
+  await eventually('the reader runs again', WAIT_MS, async () => ![first, ''].includes(await reader()) || undefined)
+  writeFileSync(join(data, 'go'), '')
+})
+
 test('the task of a new service waits until that of a removed one has let go of the volume', async () => {
   const stop = 'until [ -e /data/go ]; do sleep 0.1; done; echo stop >>/data/log; exit'
   const script = `echo start >>/data/log; trap '${stop}' TERM; while :; do sleep 0.1; done`
