@@ -3,6 +3,7 @@
  * tasks replaced. A longer heartbeat period is the only way to make those versions wait.
  */
 import type { SwarmSpec } from '../api/engine/engine-json.ts'
+import { withUnfinishedNote } from '../base/unfinished.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { NODE_LIMIT_MS } from './cluster.ts'
 import { waitFor, type MachineDeps } from './machine-deps.ts'
@@ -15,7 +16,36 @@ const STEP_FACTOR = 2.5
 /** A label of the cluster with its own period, so that a repeated upgrade restores it after an interruption. */
 const PERIOD_LABEL = 'shoal.upgrade.heartbeat-ns'
 
+const STILL_LONG_NOTE =
+  'The heartbeat period is still lengthened, so lost nodes are noticed late. Repeat the upgrade to restore it.'
+
 type Deps = Pick<MachineDeps, 'clock' | 'signal'>
+
+/**
+ * Runs an upgrade under the longer period, and restores the period if it fails. If that is impossible, as after ctrl-C,
+ * the error says so.
+ * @param reconnect finds a manager again, since the failure may have stopped the one of `api`
+ */
+export async function withLongHeartbeat(
+  api: ApiClient,
+  reconnect: () => Promise<AsyncDisposable & { api(): ApiClient }>,
+  deps: Deps,
+  upgrade: () => Promise<void>,
+): Promise<void> {
+  const restore = async (): Promise<string> => {
+    deps.signal.throwIfAborted()
+    await using manager = await reconnect()
+    await restoreHeartbeat(manager.api(), deps)
+    return ''
+  }
+  await withUnfinishedNote(
+    () => restore().catch(() => STILL_LONG_NOTE),
+    async () => {
+      await lengthenHeartbeat(api, deps)
+      await upgrade()
+    },
+  )
+}
 
 /** Lengthens the heartbeat period, and waits until each node has sent a heartbeat under the new one. */
 export async function lengthenHeartbeat(api: ApiClient, deps: Deps): Promise<void> {

@@ -9,7 +9,7 @@ import { readFacts, type HostFacts } from './steps/host-facts.ts'
 import { installPackage, startDaemon } from './steps/install.ts'
 import { settledMembership } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
-import { lengthenHeartbeat, restoreHeartbeat } from './upgrade-heartbeat.ts'
+import { restoreHeartbeat, withLongHeartbeat } from './upgrade-heartbeat.ts'
 
 /** The first version whose daemons announce their restart, and whose leader then waits for them. */
 const ANNOUNCES_RESTARTS = '0.4.0'
@@ -52,15 +52,22 @@ export async function upgradeMachines(
     )
     const order = upgradeOrder(members, nodes)
     await preparePackages(order, (await manager?.api().get('/swarm'))?.ID, packages, deps)
-    if (manager !== undefined && nodes.some(node => isNodeReady(node) && !announcesRestarts(node))) {
-      deps.report(cluster ?? '', 'upgrade', 'a longer heartbeat period applies until the upgrade has finished')
-      await lengthenHeartbeat(manager.api(), deps)
+    const upgradeAll = async (): Promise<void> => {
+      for (const [at, machine] of order.entries())
+        await withUnfinishedNote(
+          () => describeProgress(order, at),
+          async () => upgradeOne(machine, manager, packages, deps),
+        )
     }
-    for (const [at, machine] of order.entries())
-      await withUnfinishedNote(
-        () => describeProgress(order, at),
-        async () => upgradeOne(machine, manager, packages, deps),
-      )
+    if (
+      cluster !== undefined &&
+      manager !== undefined &&
+      nodes.some(node => isNodeReady(node) && !announcesRestarts(node))
+    ) {
+      deps.report(cluster, 'upgrade', 'a longer heartbeat period applies until the upgrade has finished')
+      const reconnect = (): Promise<SshHost> => connectToManager(cluster, known.membersOf(cluster), deps)
+      await withLongHeartbeat(manager.api(), reconnect, deps, upgradeAll)
+    } else await upgradeAll()
     if (manager !== undefined) await restoreHeartbeat(manager.api(), deps)
   }
 }
