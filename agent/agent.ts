@@ -14,6 +14,7 @@ import { streamOf, type RpcCallOptions, type RpcClient, type RpcDialer, type Rpc
 import type { KvStore } from '../src/base/storage.ts'
 import { TaskGroup } from '../src/base/async/task-group.ts'
 import type { Executor } from './exec/executor.ts'
+import type { ProbeHost } from './host-prober.ts'
 import { LogPublisher } from './log-publisher.ts'
 import { ManagerList } from './manager-list.ts'
 import { Reporter } from './reporter.ts'
@@ -57,6 +58,8 @@ export interface AgentOptions {
   /** The newest sample of this node's load; absent: it reports none. */
   readonly load?: () => NodeLoad | undefined
   readonly nodeReporter?: NodeReporter
+  /** Absent: this node probes no hosts, and is not probed. */
+  readonly probeHost?: ProbeHost
   /** Receives changes from the managers. Called in order; a returned promise is awaited. */
   readonly events?: AgentEvents
   /** Answers the managers' requests about containers of this node's tasks. Absent: they are not answered. */
@@ -234,10 +237,12 @@ export class Agent implements AsyncDisposable {
 
   /** Asks the leader to wait for this node's next daemon instead of replacing its tasks, which keep running. */
   async announceRestart(): Promise<void> {
-    await this.#sayGoodbye({ restarting: true })
+    // Behind a firewall that drops the overlays' traffic, a running host is as silent as a lost one.
+    const answersProbes = (await this.#options.probeHost?.()) === true
+    await this.#sayGoodbye({ restarting: true, answersProbes })
   }
 
-  async #sayGoodbye(reason: Pick<HeartbeatRequest, 'goingDown' | 'restarting'>): Promise<void> {
+  async #sayGoodbye(reason: Pick<HeartbeatRequest, 'goingDown' | 'restarting' | 'answersProbes'>): Promise<void> {
     try {
       await this.#client?.unary(
         DISPATCHER_RPC.heartbeat,
@@ -338,6 +343,7 @@ export class Agent implements AsyncDisposable {
       taskAccess: this.#taskAccess,
       load: this.#options.load,
       nodeReporter: this.#options.nodeReporter,
+      probeHost: this.#options.probeHost,
       clock,
       logger,
       ...(this.#options.tlsInfo === undefined ? {} : { tlsInfo: this.#options.tlsInfo }),

@@ -23,6 +23,7 @@ import { streamOf } from '../src/base/rpc.ts'
 import { WorkQueue } from '../src/base/async/work-queue.ts'
 import type { Executor } from './exec/executor.ts'
 import { firstToEnd } from './first-to-end.ts'
+import { HostProber, type ProbeHost } from './host-prober.ts'
 import type { LogPublisher } from './log-publisher.ts'
 import { measureTasks } from './measure-tasks.ts'
 import type { Reporter } from './reporter.ts'
@@ -75,6 +76,7 @@ export interface SessionOptions extends SessionParts {
   /** The newest sample of this node's load; absent: it reports none. */
   readonly load?: (() => NodeLoad | undefined) | undefined
   readonly nodeReporter?: NodeReporter | undefined
+  readonly probeHost?: ProbeHost | undefined
   /** Id of the previous session, or empty. */
   readonly previousSessionId: string
   /**
@@ -189,6 +191,7 @@ export class Session {
       timeoutMs: BEAT_TIMEOUT_MS,
       signal,
     })
+    const prober = new HostProber(this.#options.probeHost, clock)
     let reported = described
     let measured: readonly string[] = []
     /** Present while the leader wants the load: the number of the sample that it has. */
@@ -199,6 +202,7 @@ export class Session {
       const usages = await measureTasks(this.#options, measured)
       const load = sentLoad === undefined ? undefined : this.#options.load?.()
       const report = this.#options.nodeReporter?.report()
+      const probes = prober.take()
       const response = await heartbeats.call({
         sessionId: this.#sessionId,
         appliedNetworks: revisionsOf(executor),
@@ -206,11 +210,13 @@ export class Session {
         ...(usages.length > 0 && { usages: { tasks: usages } }),
         ...(load !== undefined && load.number !== sentLoad && { load }),
         ...(report !== undefined && { report }),
+        ...(probes.length > 0 && { probes: { hosts: probes } }),
       })
       reported = trusts
       periodMs = response.periodMs > 0 ? response.periodMs : FIRST_PERIOD_MS
       measured = response.measured?.ids ?? []
       this.#options.nodeReporter?.watch(response.watched?.names ?? [])
+      prober.start(response.probed?.ids ?? [])
       sentLoad = response.wantsLoad === true ? (load?.number ?? -1) : undefined
     }
   }

@@ -224,6 +224,10 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
     return this.#parts.overlays.pathMtu()
   }
 
+  async probeHost(nodeId?: string): Promise<boolean | undefined> {
+    return this.#parts.overlays.probeHost(nodeId)
+  }
+
   warnings(): readonly string[] {
     return [...this.#parts.firewall.warnings(), ...this.#parts.firewall.notes(), ...this.#parts.ingress.warnings()]
   }

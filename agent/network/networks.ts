@@ -32,6 +32,8 @@ export interface Networks {
   hostSubnets?(): HostSubnets
   /** Smallest path MTU to the other hosts of the overlays; undefined if there are none. */
   pathMtu?(): number | undefined
+  /** Whether the node's host, or any other if none is named, answers on an overlay; undefined if they share none. */
+  probeHost?(nodeId?: string): Promise<boolean | undefined>
   /** Warnings for `docker info` about problems that cut containers off. */
   warnings?(): readonly string[]
   /**

@@ -172,6 +172,51 @@ for (const hasNewLeader of [false, true])
     assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'down')
   })
 
+/**
+ * n1 announces a restart, and each witness then reports one probe with each heartbeat.
+ * @param witnesses by node id: whether its probe at that second is answered
+ * @returns the second at which n1 is down, within a minute
+ */
+async function secondOfLoss(
+  witnesses: Readonly<Record<string, (second: number) => boolean>>,
+  { answersProbes = true, hasNewLeader = false } = {},
+): Promise<number | undefined> {
+  await using first = await setUp(['n1', ...Object.keys(witnesses)].map(id => ({ node: { id } })))
+  const { sessionId } = (await first.register('n1')).message
+  const goodbye = { sessionId, appliedNetworks: [], restarting: true, answersProbes }
+  await first.dispatcher.heartbeat(goodbye, first.context('n1'))
+  await first.clock.advance(1)
+  await using world = hasNewLeader ? await first.elect() : first
+  const agents = []
+  for (const [id, isAnswered] of Object.entries(witnesses))
+    agents.push({ id, isAnswered, sessionId: (await world.register(id)).message.sessionId, asked: [] as string[] })
+  for (let second = 0; second <= 60; second += 5) {
+    for (const { id, isAnswered, sessionId, asked } of agents) {
+      const hosts = asked.splice(0).map(nodeId => ({ nodeId, isAnswered: isAnswered(second - 5), ageMs: 5_000 }))
+      const request = { sessionId, appliedNetworks: [], probes: { hosts } }
+      asked.push(...((await world.dispatcher.heartbeat(request, world.context(id))).probed?.ids ?? []))
+    }
+    await world.clock.advance(5_000)
+    if (world.store.view().get('node', 'n1')?.status?.state === 'down') return second
+  }
+  return undefined
+}
+
+test('a host that goes silent during an announced restart is down 15 s after its last answer', async () => {
+  assert.equal(await secondOfLoss({ n2: () => false }), 15)
+  assert.equal(await secondOfLoss({ n2: second => second <= 20, n3: second => second <= 20 }), 35)
+  assert.equal(await secondOfLoss({ n2: () => false }, { hasNewLeader: true }), 15)
+})
+
+test('a lost probe, or a node that cannot reach the host, does not end an announced restart', async () => {
+  assert.equal(await secondOfLoss({ n2: second => second !== 20 }), undefined)
+  assert.equal(await secondOfLoss({ n2: () => false, n3: () => false, n4: () => true }), undefined)
+})
+
+test('a host whose overlay networks did not work before its restart is not probed', async () => {
+  assert.equal(await secondOfLoss({ n2: () => false }, { answersProbes: false }), undefined)
+})
+
 test('a shutdown needs the session id, except after an announced restart', async () => {
   await using world = await setUp([{ node: { id: 'n1' } }])
   const { sessionId } = (await world.register('n1')).message
@@ -735,6 +780,14 @@ class World implements AsyncDisposable {
     this.store = store
     this.#proposer = proposer
     this.dispatcher = dispatcher
+  }
+
+  /** Ends this leadership, and starts the next. */
+  async elect(): Promise<World> {
+    await this.dispatcher[Symbol.asyncDispose]()
+    const next = createDispatcher(this)
+    await next.start()
+    return new World(this.clock, this.store, this.#proposer, next)
   }
 
   /** Blocks writes, as without a quorum, until the returned function is called. */

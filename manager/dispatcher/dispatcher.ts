@@ -9,6 +9,7 @@ import type {
   ConfirmNetworksResponse,
   HeartbeatRequest,
   HeartbeatResponse,
+  HostProbe,
   SessionMessage,
   SessionRequest,
   TaskUsage,
@@ -48,6 +49,7 @@ import { Overload } from './overload.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
 import { PortSurveys, type SurveyAnswers } from './port-surveys.ts'
 import { RegistrationPacer } from './registration-pacer.ts'
+import { RestartWatch } from './restart-watch.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
 import { StoreRounds } from './store-rounds.ts'
 import { UnknownNodes } from './unknown-nodes.ts'
@@ -120,6 +122,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #messageRounds: StoreRounds
   readonly #completeRounds: StoreRounds
   readonly #portSurveys: PortSurveys
+  readonly #restarts: RestartWatch
   #isStopping = false
 
   constructor(components: DispatcherComponents) {
@@ -147,6 +150,7 @@ export class Dispatcher implements AsyncDisposable {
     })
     this.#overload = new Overload(clock, () => this.#sessions.size)
     this.#portSurveys = new PortSurveys(clock)
+    this.#restarts = new RestartWatch(clock)
     this.#clones = new CloneGuard(components)
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
@@ -164,6 +168,7 @@ export class Dispatcher implements AsyncDisposable {
   async start(): Promise<void> {
     this.#group.run('dispatcher watch', signal => followStore(this.#deps, commit => this.#observe(commit), signal))
     await this.#unknownNodes.start()
+    for (const node of this.#deps.store.view().list('node')) this.#restarts.observe(node)
   }
 
   /** Marks the nodes of this leader as `disconnected`, before the leadership is transferred. */
@@ -213,7 +218,9 @@ export class Dispatcher implements AsyncDisposable {
     if (request.restarting === true) {
       session.isRestarting = true
       this.#expectBeat(session, periodMs)
-      this.#group.run('store a restart', signal => markRestarting(this.#deps.store, session.nodeId, signal))
+      this.#group.run('store a restart', signal =>
+        markRestarting(this.#deps.store, session.nodeId, request.answersProbes === true, signal),
+      )
       return { periodMs }
     }
     session.periodMs = periodMs
@@ -231,11 +238,14 @@ export class Dispatcher implements AsyncDisposable {
     if (own.length > 0) this.#deps.usages?.record(own)
     const measured = this.#deps.usages?.wanted(session.nodeId) ?? []
     const watched = this.#deps.reports?.exchange(session.nodeId, request.report) ?? []
+    for (const probe of request.probes?.hosts ?? []) this.#takeProbe(probe, periodMs)
+    const probed = this.#restarts.wantedFrom(session.nodeId)
     const jitterMs = (2 * this.#deps.random.next() - 1) * Math.min(HEARTBEAT_JITTER_MS, periodMs / 10)
     return {
       periodMs: Math.max(1, Math.round(periodMs + jitterMs)),
       ...(measured.length > 0 && { measured: { ids: measured } }),
       ...(this.#deps.load?.exchange(session.nodeId, request.load) === true && { wantsLoad: true }),
+      ...(probed.length > 0 && { probed: { ids: probed } }),
       ...(watched.length > 0 && { watched: { names: watched } }),
     }
   }
@@ -366,6 +376,16 @@ export class Dispatcher implements AsyncDisposable {
     await this.#markDown(nodeId, GOING_DOWN, context.signal)
   }
 
+  #takeProbe(probe: HostProbe, periodMs: number): void {
+    const session = this.#sessions.get(probe.nodeId)
+    // The next daemon may have a session before its registration is stored.
+    if (session?.isRestarting === false || !this.#restarts.record(probe, periodMs)) return
+    if (session !== undefined) this.#endSession(session)
+    this.#restarts.forget(probe.nodeId)
+    this.#unknownNodes.forget(probe.nodeId)
+    this.#declareDown(probe.nodeId, 'its host answers no probes')
+  }
+
   #checkLeads(): void {
     if (this.#isStopping) throw leadsNoMore()
   }
@@ -422,11 +442,13 @@ export class Dispatcher implements AsyncDisposable {
   #observe(commit: StoreCommit): void {
     this.#tablePacer.add(this.#tables.observe(commit))
     if (commit.changes !== 'all') for (const change of commit.changes) this.#observeChange(change)
-    else
+    else {
+      for (const node of this.#deps.store.view().list('node')) this.#restarts.observe(node)
       for (const session of this.#sessions.values()) {
         session.wake('session')
         session.wake('assignments')
       }
+    }
   }
 
   #observeChange(change: StoreChange): void {
@@ -439,7 +461,9 @@ export class Dispatcher implements AsyncDisposable {
     } else if (change.kind === 'node') {
       const session = this.#sessions.get(change.object.id)
       if (change.action === 'remove' || change.object.status?.state === 'down') this.#balancers.forget(change.object.id)
+      this.#restarts.observe(change.object)
       if (change.action === 'remove') {
+        this.#restarts.forget(change.object.id)
         this.#sessions.delete(change.object.id)
         session?.end(nodeNotRegistered(change.object.id))
       }

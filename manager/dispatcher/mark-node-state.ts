@@ -1,4 +1,4 @@
-import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
+import { GOING_DOWN, NOT_RESTARTED, RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { ObjectStore } from '../store/object-store.ts'
@@ -53,11 +53,16 @@ async function changeState(
 }
 
 /** Stores that a node's daemon restarts, so that the next leader waits for it too. */
-export async function markRestarting(store: ObjectStore, nodeId: string, signal: AbortSignal): Promise<void> {
+export async function markRestarting(
+  store: ObjectStore,
+  nodeId: string,
+  answersProbes: boolean,
+  signal: AbortSignal,
+): Promise<void> {
   await store.update(tx => {
     const node = tx.get('node', nodeId)
     if (node?.status !== undefined && node.status.state !== 'down')
-      tx.update('node', { ...node, status: { ...node.status, message: RESTARTING } })
+      tx.update('node', { ...node, status: { ...node.status, message: RESTARTING, answersProbes } })
   }, signal)
 }
 
@@ -72,14 +77,15 @@ export interface MarkDownDeps {
 export async function markDown(
   { store, clock, logger, hasSession }: MarkDownDeps,
   nodeId: string,
-  message: string,
+  reason: string,
   signal: AbortSignal,
 ): Promise<void> {
-  logger.info('node is down', { nodeId, reason: message })
+  logger.info('node is down', { nodeId, reason })
   const nowMs = clock.nowMs()
   await store.update(tx => {
     const node = tx.get('node', nodeId)
     if (node === undefined || hasSession(nodeId)) return
+    const message = node.status?.message === RESTARTING && reason !== GOING_DOWN ? NOT_RESTARTED : reason
     tx.update('node', withState(node, { addr: '', ...node.status, state: 'down', message }, nowMs))
   }, signal)
 }

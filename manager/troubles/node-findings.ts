@@ -4,7 +4,7 @@ import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { PATCH_TIMEOUT_MS, readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
-import { isGoingDown, RESTARTING } from '../../src/api/swarm/status-messages.ts'
+import { AWAITING_RESTART, isGoingDown, NOT_RESTARTED, RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
@@ -67,7 +67,7 @@ function hiddenProgramFindings(nodes: readonly Node[], reports: ReadonlyMap<stri
 /** A restart is no trouble, but its node still counts as ready, although it follows no change meanwhile. */
 export function restartNote(nodes: readonly Node[]): string | undefined {
   const names = nodes.filter(({ status }) => status?.message === RESTARTING).map(nodeName)
-  return names.length === 0 ? undefined : `Waiting for the daemon to restart on ${someNames(names)}.`
+  return names.length === 0 ? undefined : `${AWAITING_RESTART} on ${someNames(names)}.`
 }
 
 /** Ids of the node troubles that would explain why something cannot run on that node. */
@@ -84,7 +84,9 @@ function nodeDownFinding({ view }: DetectionContext, node: Node, managers: reado
   // The tasks of a down node keep their last reported state, since no agent updates them.
   const tasks = view.tasksOfNode(node.id).filter(task => stateOf(task) === 'running').length
   const isUnreachableManager = managers.some(({ nodeId, isReachable }) => nodeId === node.id && !isReachable)
-  const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : 15 * SECOND_MS
+  // The trouble takes the place of restartNote() without a gap.
+  const isAfterRestart = node.status?.message === NOT_RESTARTED
+  const graceMs = isInMaintenance(node) ? MAINTENANCE_GRACE_MS : isAfterRestart ? 0 : 15 * SECOND_MS
   const ref = view.list('node').some(other => other.id !== node.id && nodeName(other) === name) ? node.id : name
   const remove = `${node.role === 'manager' ? `"shoal node demote ${ref}", then ` : ''}"shoal node rm ${ref}"`
   const volumes = view.list('volume').filter(({ nodeId, hasData }) => nodeId === node.id && hasData)

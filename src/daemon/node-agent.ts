@@ -66,6 +66,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     ...{ nodeId, executor, nodeReporter, kv, dialer, tlsInfo, clock, random, logger },
     serve: api.serve,
     load: () => parts.sampler.latest,
+    probeHost: async id => parts.engine.networks.probeHost?.(id),
     managers: known.map(({ addr }) => addr),
     events: { onNode, onRootCa, onIssuer, onManagers },
   })

@@ -3,6 +3,8 @@ import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { withoutMask } from '../../../src/base/ip-address.ts'
 import type { Logger } from '../../../src/base/logger.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
+import { afterRunning } from '../../../src/base/async/patient-timer.ts'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { NetnsSockets } from '../../kernel/dns-sockets.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
@@ -13,6 +15,8 @@ const DISCARD_PORT = 9
 /** Covers a second SYN, which the kernel sends after one second. */
 const CONNECT_TIMEOUT_MS = 2_500
 const PROBE_INTERVAL_MS = 5_000
+/** Addresses that one probe tries at once. */
+const PROBED_ADDRESSES_MAX = 4
 
 /**
  * Closes connections to containers on dead hosts. A missing heartbeat may only mean that the daemon is down while its
@@ -53,6 +57,25 @@ export class LostHosts implements AsyncDisposable {
     })
   }
 
+  /**
+   * Whether the node's host answers on one of these networks.
+   * @param nodeId absent: any other node
+   * @returns undefined if it is on none of them, or no probe can be sent
+   */
+  async probe(networks: readonly OverlayNetwork[], nodeId: string | undefined): Promise<boolean | undefined> {
+    const { signal } = this.#group
+    const answers = networks
+      .flatMap(({ sandboxPath, table }) =>
+        table.nodes.filter(node => node.nodeId === (nodeId ?? node.nodeId)).map(node => ({ sandboxPath, node })),
+      )
+      .slice(0, PROBED_ADDRESSES_MAX)
+      .map(({ sandboxPath, node }) => this.#isAlive(sandboxPath, withoutMask(addressesIn(node)[0] ?? ''), signal))
+    return new Promise(resolve => {
+      for (const answer of answers) void answer.then(isAlive => isAlive === true && resolve(true))
+      void Promise.all(answers).then(all => resolve(signal.aborted ? undefined : all.find(each => each !== undefined)))
+    })
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
   }
@@ -74,12 +97,13 @@ export class LostHosts implements AsyncDisposable {
     }
   }
 
-  async #isAlive(netns: string, address: string, signal: AbortSignal): Promise<boolean> {
+  /** @returns undefined if no probe can be sent */
+  async #isAlive(netns: string, address: string, signal: AbortSignal): Promise<boolean | undefined> {
     let socket: Socket
     try {
       socket = new Socket({ fd: this.#sockets.connect(netns, address, DISCARD_PORT) })
     } catch {
-      return false
+      return undefined
     }
     const answered = new Promise<boolean>(resolve => {
       socket.once('error', error => resolve((error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
@@ -87,15 +111,11 @@ export class LostHosts implements AsyncDisposable {
     })
     // A write reports an error of the connection attempt.
     socket.write('')
-    const waiting = new AbortController()
-    const late = this.#clock.sleep(CONNECT_TIMEOUT_MS, AbortSignal.any([signal, waiting.signal])).then(
-      () => false,
-      () => false,
-    )
+    const timer = afterRunning(this.#clock, CONNECT_TIMEOUT_MS, () => socket.destroy(new Error('no answer')))
     try {
-      return await Promise.race([answered, late])
+      return await abortable(answered, signal).catch(() => false)
     } finally {
-      waiting.abort()
+      timer.cancel()
       socket.destroy()
     }
   }

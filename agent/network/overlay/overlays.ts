@@ -108,6 +108,11 @@ export class Overlays implements AsyncDisposable {
     return mtus.length === 0 ? undefined : Math.min(...mtus)
   }
 
+  /** See LostHosts.probe(). */
+  async probeHost(nodeId: string | undefined): Promise<boolean | undefined> {
+    return this.#lostHosts.probe(this.named(), nodeId)
+  }
+
   get(networkId: string): OverlayNetwork | undefined {
     return this.#networks.get(networkId)
   }

@@ -53,6 +53,10 @@ export interface HeartbeatRequest {
   readonly load?: NodeLoad
   /** the daemon stops, but its tasks keep running */
   readonly restarting?: boolean
+  /** with restarting: see NodeStatus */
+  readonly answersProbes?: boolean
+  /** those that have ended since the last heartbeat */
+  readonly probes?: HostProbes
   /** absent: nothing to report */
   readonly report?: NodeReport
 }
@@ -62,12 +66,29 @@ export interface HeartbeatResponse {
   /** tasks whose usage the next heartbeat must report */
   readonly measured?: TaskIds
   readonly wantsLoad?: boolean
+  /** nodes whose daemon restarts, and whose hosts the agent is to probe */
+  readonly probed?: NodeIds
   /** services whose responses the next heartbeats must report */
   readonly watched?: WatchedServices
 }
 
 export interface TaskIds {
   readonly ids: readonly string[]
+}
+
+export interface NodeIds {
+  readonly ids: readonly string[]
+}
+
+export interface HostProbes {
+  readonly hosts: readonly HostProbe[]
+}
+
+/** A probe of another node's host through an overlay network. age_ms: time since it was sent. */
+export interface HostProbe {
+  readonly nodeId: string
+  readonly isAnswered: boolean
+  readonly ageMs: number
 }
 
 export interface TaskUsages {

@@ -300,6 +300,8 @@ import type {
   FindNetworkResponse,
   HeartbeatRequest,
   HeartbeatResponse,
+  HostProbe,
+  HostProbes,
   HttpDashboard,
   HttpIngress,
   HttpLimits,
@@ -310,6 +312,7 @@ import type {
   NetworkRevision,
   NetworkService,
   NetworkTable,
+  NodeIds,
   PortSources,
   SessionMessage,
   SessionRequest,
@@ -878,6 +881,8 @@ export interface MessageTypes {
   readonly HeartbeatRequest: HeartbeatRequest
   readonly HeartbeatResponse: HeartbeatResponse
   readonly HeldCertificate: HeldCertificate
+  readonly HostProbe: HostProbe
+  readonly HostProbes: HostProbes
   readonly HostSettings: HostSettings
   readonly HttpCertificate: HttpCertificate
   readonly HttpDashboard: HttpDashboard
@@ -977,6 +982,7 @@ export interface MessageTypes {
   readonly NodeClone: NodeClone
   readonly NodeDescription: NodeDescription
   readonly NodeEncryption: NodeEncryption
+  readonly NodeIds: NodeIds
   readonly NodeKey: NodeKey
   readonly NodeLinks: NodeLinks
   readonly NodeLoad: NodeLoad

@@ -39,10 +39,14 @@ export interface Meta {
 
 export type NodeState = 'unknown' | 'down' | 'ready' | 'disconnected'
 
+/**
+ * answers_probes: an overlay network of the host worked when its daemon announced a restart, so silence means a loss.
+ */
 export interface NodeStatus {
   readonly state: NodeState
   readonly message: string
   readonly addr: string
+  readonly answersProbes?: boolean
 }
 
 export interface Plugin {

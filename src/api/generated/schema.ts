@@ -4803,6 +4803,11 @@ export const SCHEMA = {
          "oneof": [
           "restarting"
          ]
+        },
+        "_answersProbes": {
+         "oneof": [
+          "answersProbes"
+         ]
         }
        },
        "fields": {
@@ -4841,6 +4846,17 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "answersProbes": {
+         "type": "bool",
+         "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "probes": {
+         "type": "HostProbes",
+         "id": 9
+        },
         "report": {
          "type": "NodeReport",
          "id": 20
@@ -4871,6 +4887,10 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "probed": {
+         "type": "NodeIds",
+         "id": 4
+        },
         "watched": {
          "type": "WatchedServices",
          "id": 20
@@ -4883,6 +4903,40 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 1
+        }
+       }
+      },
+      "NodeIds": {
+       "fields": {
+        "ids": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "HostProbes": {
+       "fields": {
+        "hosts": {
+         "rule": "repeated",
+         "type": "HostProbe",
+         "id": 1
+        }
+       }
+      },
+      "HostProbe": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "isAnswered": {
+         "type": "bool",
+         "id": 2
+        },
+        "ageMs": {
+         "type": "int64",
+         "id": 3
         }
        }
       },
@@ -7276,6 +7330,13 @@ export const SCHEMA = {
        }
       },
       "NodeStatus": {
+       "oneofs": {
+        "_answersProbes": {
+         "oneof": [
+          "answersProbes"
+         ]
+        }
+       },
        "fields": {
         "state": {
          "type": "NodeState",
@@ -7288,6 +7349,13 @@ export const SCHEMA = {
         "addr": {
          "type": "string",
          "id": 3
+        },
+        "answersProbes": {
+         "type": "bool",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -17,6 +17,12 @@ export function isGoingDown(message: string): boolean {
 /** The status message of a node whose daemon announced its restart. */
 export const RESTARTING = 'the daemon is restarting'
 
+/** The status message of a node that is down after such an announcement. */
+export const NOT_RESTARTED = 'heartbeat failure: the daemon has not returned from its restart'
+
+/** The beginning of the cluster's note about such announcements. */
+export const AWAITING_RESTART = 'Waiting for the daemon to restart'
+
 /** The cause in the error of a task that was stopped because it failed its health check. */
 export const UNHEALTHY = 'dockerexec: unhealthy container'
 

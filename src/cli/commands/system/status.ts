@@ -1,4 +1,5 @@
 import type { ClusterCountsJson, TroubleJson, TroublesJson } from '../../../api/engine/trouble-json.ts'
+import { AWAITING_RESTART } from '../../../api/swarm/status-messages.ts'
 import { counted } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { printableLine } from '../../../base/text/printable.ts'
@@ -37,12 +38,14 @@ export const STATUS = command({
 function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: TroublesJson, nowMs: number): string {
   const none = Cluster === undefined ? 'No troubles on this host.' : 'No troubles.'
   const isChecking = Incomplete === true && Cluster?.Leader !== ''
+  // A node without its daemon reports nothing, and may turn out to be lost.
+  const isCalm = Troubles.length === 0 && Cluster?.Note?.startsWith(AWAITING_RESTART) !== true
   return [
     Cluster === undefined ? ROLE_NOTES[Role] : describeCluster(Cluster),
     ...[Cluster?.Note, Cluster?.BackupNote].flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),
-    ...(isChecking ? [STILL_CHECKING_NOTE] : Troubles.length === 0 ? [none] : []),
+    ...(isChecking ? [STILL_CHECKING_NOTE] : isCalm ? [none] : []),
   ].join('\n\n')
 }
 
