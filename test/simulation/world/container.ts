@@ -4,13 +4,15 @@ import { behaviourOf, type Behaviour } from './behaviour.ts'
 import type { Host } from './host.ts'
 import type { World } from './world.ts'
 
-/** `stopping`: Shoal has sent the stop signal. */
+/** `healthy`: it serves, also to clients outside. `stopping`: Shoal has sent the stop signal. */
 export type ContainerEvent = 'started' | 'healthy' | 'unhealthy' | 'stopping' | 'exited'
 
 const HEALTHY_MS_MAX = 3_000
 const UNHEALTHY_MS = 6_000
 const STOP_MS_MAX = 1_500
 const SLOW_START_MS = 11 * 60_000
+/** Longer than the progress timeout of most stories, with its additions. */
+const IMPORT_MS = 4 * 60_000
 const SLOW_STOP_MS = 70_000
 
 /** A task's container. It is the truth that invariants compare the cluster's state with, and it outlives the daemon. */
@@ -43,6 +45,10 @@ export class Container {
   get isRunning(): boolean {
     return this.state !== 'created' && this.state !== 'exited'
   }
+  /** Whether it works on its data, and fails its health check meanwhile. */
+  get isImporting(): boolean {
+    return this.state === 'started' && this.image.startsWith('imports')
+  }
   /** How long it has been healthy, or was. Undefined if it never was. */
   get servedMs(): number | undefined {
     return this.#healthyAtMs === undefined ? undefined : (this.#servedUntilMs ?? this.#world.nowMs) - this.#healthyAtMs
@@ -54,7 +60,8 @@ export class Container {
     if (behaviour.kind === 'crashes' || behaviour.kind === 'exits')
       this.#after(behaviour.afterMs, () => this.exit(behaviour.kind === 'crashes' ? 1 : 0))
     if (behaviour.kind === 'unhealthy') this.#after(UNHEALTHY_MS, () => this.#become('unhealthy'))
-    else if (behaviour.kind === 'stuck') return
+    else if (['stuck', 'idles', 'unreachable'].includes(behaviour.kind)) return
+    else if (this.isImporting) this.#after(IMPORT_MS, () => this.#become('healthy'))
     else if (this.image.startsWith('slow')) this.#after(SLOW_START_MS, () => this.#become('healthy'))
     else if (this.task.spec?.container?.healthcheck === undefined) this.#become('healthy')
     else this.#after(this.#world.dice.between(100, HEALTHY_MS_MAX), () => this.#become('healthy'))

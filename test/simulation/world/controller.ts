@@ -1,6 +1,7 @@
 import type { Controller, Observation, TaskClients, TaskLogEntry } from '../../../agent/exec/controller.ts'
 import { taskExit } from '../../../agent/exec/task-exit.ts'
 import type { NextImages, Task } from '../../../src/api/generated/objects.ts'
+import { updateLabelsOf } from '../../../src/api/swarm/labels/update-labels.ts'
 import { UNHEALTHY } from '../../../src/api/swarm/status-messages.ts'
 import { abortable } from '../../../src/base/async/abort.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -13,6 +14,9 @@ const PULL_MS_MAX = 2_000
 const START_MS_MAX = 300
 /** As in ContainerController: the time that open connections get before the stop signal. */
 const GRACE_MS = 2_000
+/** As in agent/exec/initialization.ts: when a start is first reported, and when one without progress is idle. */
+const SAMPLE_MS = 2_000
+const IDLE_MS = 60_000
 
 /** Takes the steps of agent/exec/container-controller.ts, with a simulated container in place of the engine's. */
 export class SimController implements Controller {
@@ -59,11 +63,14 @@ export class SimController implements Controller {
       for (const hooks of this.#hooks) await hooks.admit?.(this.#task, container, signal)
       container.start()
     }
+    if (container.isImporting || container.behaviour.kind === 'idles')
+      await this.#reportStart(container, clients, signal)
+    if (container.behaviour.kind === 'unreachable') await this.#failUnreachable(container, signal)
     await this.#until(() => container.state !== 'started', signal)
     // Only a health check, which may be the image's own, keeps a container from counting as healthy.
     const hasCheck =
       this.#task.spec?.container?.healthcheck !== undefined ||
-      ['stuck', 'unhealthy'].includes(behaviourOf(container.image).kind)
+      ['stuck', 'unhealthy', 'idles', 'unreachable'].includes(behaviourOf(container.image).kind)
     if (container.state === 'healthy' && this.#hasClients) await clients.settled('reachable', signal)
     else if (container.state === 'unhealthy') await this.#failUnhealthy(container)
     else if (container.state === 'exited' && hasCheck && container.exitCode !== 0)
@@ -120,6 +127,34 @@ export class SimController implements Controller {
     if (container === undefined)
       throw new ShoalError('not-found', 'no-such-container', `No such container: ${this.#task.id}`)
     return container
+  }
+
+  /** As under `shoal up`, where no health check kills a container that has not been healthy yet. */
+  async #reportStart(container: Container, clients: TaskClients, signal: AbortSignal): Promise<void> {
+    const healthOutput = 'not ready'
+    if (await this.#staysStarted(container, SAMPLE_MS, signal))
+      await clients.reportStart?.({ initializing: true, healthOutput })
+    if (!container.isImporting && (await this.#staysStarted(container, IDLE_MS, signal)))
+      await clients.reportStart?.({ initializing: false, healthOutput })
+  }
+
+  /** Stories give such a version only to services with a published port or a route. */
+  async #failUnreachable(container: Container, signal: AbortSignal): Promise<void> {
+    const { listenTimeoutMs } = updateLabelsOf(this.#task.serviceAnnotations)
+    if (!(await this.#staysStarted(container, listenTimeoutMs, signal))) return
+    await this.#stop(container)
+    throw new ShoalError(
+      'failed-precondition',
+      'task-not-listening',
+      'no connection to port 80: it listens on 127.0.0.1:80',
+    )
+  }
+
+  async #staysStarted(container: Container, forMs: number, signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#daemon
+    const endMs = clock.monotonicMs() + forMs
+    while (container.state === 'started' && clock.monotonicMs() < endMs) await clock.sleep(SAMPLE_MS, signal)
+    return container.state === 'started'
   }
 
   async #failUnhealthy(container: Container): Promise<never> {

@@ -1,14 +1,31 @@
+/** An invariant may overlook only what the manual discloses, so the key of each case must quote guarantees.md. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 
+type Cases = Readonly<Record<string, boolean | undefined>>
+
 const PAGE = new URL('../../../../docs/guide/guarantees.md', import.meta.url)
-const GUARANTEES = readFileSync(PAGE, 'utf8').replace(/\s+/g, ' ')
+/** By the name of its invariant: what a guarantee promises, and its exceptions. */
+const GUARANTEES = new Map(
+  readFileSync(PAGE, 'utf8')
+    .split('\n## ')
+    .map(section => [/<!-- (\w+) -->/.exec(section)?.[1], section.replace(/\s+/g, ' ').split('**Exceptions.**')]),
+)
 
 /**
- * Whether a case is outside a guarantee. An invariant may overlook only what the manual discloses, so the key of each
- * excuse must quote guarantees.md.
+ * Whether one of the exceptions of a guarantee applies.
+ * @param invariant the one that would be violated otherwise
  */
-export function isExcused(excuses: Readonly<Record<string, boolean | undefined>>): boolean {
-  for (const words of Object.keys(excuses)) assert(GUARANTEES.includes(words), `guarantees.md lacks "${words}"`)
-  return Object.values(excuses).includes(true)
+export function isExcused(invariant: string, cases: Cases): boolean {
+  return anyApplies(cases, GUARANTEES.get(invariant)?.[1], `the exceptions of ${invariant}`)
+}
+
+/** Whether the case is what a guarantee promises, and so needs no exception. */
+export function isAsPromised(invariant: string, cases: Cases): boolean {
+  return anyApplies(cases, GUARANTEES.get(invariant)?.[0], `the promise of ${invariant}`)
+}
+
+function anyApplies(cases: Cases, text: string | undefined, place: string): boolean {
+  for (const words of Object.keys(cases)) assert(text?.includes(words), `guarantees.md lacks "${words}" in ${place}`)
+  return Object.values(cases).includes(true)
 }

@@ -21,9 +21,11 @@ import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
 import { RECOVERY } from './recovery/feature.ts'
 import { RELEASES } from './releases/feature.ts'
+import { RESTARTS } from './restarts/feature.ts'
 import { AUTOSCALING, JOBS, START_ORDER } from './schedules/feature.ts'
 import { SECRET_PLUGINS, SECRETS } from './secrets/feature.ts'
 import { STACKS } from './stacks/feature.ts'
+import { STARTS } from './starts/feature.ts'
 import { ALERTS, STATUS } from './status/feature.ts'
 import { TRUST } from './trust/feature.ts'
 import { BAD_VERSIONS, UPDATES } from './updates/feature.ts'
@@ -52,6 +54,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   FOLLOW,
   COMPOSE,
   RELEASES,
+  STARTS,
   DISASTERS,
   DEPLOYERS,
   PREVIEWS,
@@ -64,6 +67,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   TRUST,
   RECOVERY,
   FAULTS,
+  RESTARTS,
   STATUS,
   ALERTS,
   ALERT_SETTINGS,

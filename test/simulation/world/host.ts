@@ -52,6 +52,8 @@ export class Host {
   diskProblem: string | undefined
   /** It is switched off for good. */
   isGone = false
+  /** Its kernel has overlay networks: a daemon has run since the last power cut. */
+  hasOverlays = false
   readonly #world: World
   readonly #disk: CrashDisk
   #role: Node['role']
@@ -102,6 +104,7 @@ export class Host {
 
   async cutPower(): Promise<void> {
     this.manager.isHeldDown = true
+    this.hasOverlays = false
     const ended = [this.killDaemon(), this.manager.crash()]
     this.#disk.crash()
     for (const container of this.containers.values()) container.exit(255)
@@ -135,6 +138,7 @@ export class Host {
       },
     })
     const daemon: Daemon = { world, host: this, agent, executor, clock, dialer, logger }
+    this.hasOverlays = true
     this.#process = process
     this.#daemon = daemon
     hooks.push(...world.observers.flatMap(observer => observer.onDaemon?.(daemon) ?? []))

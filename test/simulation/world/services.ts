@@ -98,7 +98,7 @@ export async function updateCluster(
 /** As `docker kill` on one of the service's containers. */
 export function killContainer(world: World, name: string, which: 'any' | 'oldest' = 'any'): Promise<void> {
   const running = world.containers.filter(each => each.isRunning && each.task.serviceAnnotations?.name === name)
-  return world.during(async () => (which === 'any' ? world.dice.pick(running) : running[0])?.exit(137))
+  return world.during(async () => (which === 'any' ? world.dice.pick(running) : running[0])?.exit(137), [])
 }
 
 export function withImage(spec: ServiceSpec, image: string): ServiceSpec {

@@ -35,6 +35,12 @@ const RECOVERY_MS = 60_000
 /** The time for which the leader may not know of a container's change, in a cluster without faults. */
 export const REPORT_MS = 500
 
+/** A fault, with the hosts whose sessions it may break. */
+interface Outage {
+  readonly hosts: readonly Host[]
+  endMs: number
+}
+
 /** The hosts of one run, what has happened to them, and the ways to ask them. */
 export class World {
   readonly story: Story
@@ -58,6 +64,7 @@ export class World {
   readonly #clients = new Map<Host, RpcClient>()
   readonly #stores = new Map<Host, ObjectStore>()
   readonly #containers = new Map<string, Container>()
+  #outages: readonly Outage[] = []
   #faults = 0
   #calmSinceMs = -Infinity
 
@@ -166,13 +173,35 @@ export class World {
     await store.update(change)
   }
 
-  /** Marks the time of a fault, during and shortly after which some guarantees have limits. */
-  async during(fault: () => Promise<void>): Promise<void> {
+  /**
+   * Marks the time of a fault, during and shortly after which some guarantees have limits.
+   * @param hosts those that may lose their connection to the leader
+   */
+  async during(fault: () => Promise<void>, hosts = this.hosts): Promise<void> {
+    const outage = { hosts, endMs: Infinity }
+    this.#outages = [...this.#recentOutages, outage]
     this.#faults++
     await fault().finally(() => {
       this.#faults--
-      this.#calmSinceMs = this.nowMs
+      this.#calmSinceMs = outage.endMs = this.nowMs
     })
+  }
+
+  /** The hosts that may lose their connection to the leader with this one. */
+  dependentsOf(host: Host): readonly Host[] {
+    const isOtherManagerHit = this.hosts.some(other => other.isManager && this.mayBeDisconnected(other))
+    if (host.isManager && (host === (this.leader ?? host) || isOtherManagerHit || this.#managerCount < 3))
+      return this.hosts
+    return this.hosts.filter(each => each === host || each.daemon?.agent.state.managerAddress === host.manager.address)
+  }
+
+  /** The number of faults that may have broken the host's session, and from which it need not have recovered yet. */
+  outagesOf(host: Host): number {
+    return this.#recentOutages.filter(({ hosts }) => hosts.includes(host)).length
+  }
+
+  mayBeDisconnected(host: Host): boolean {
+    return this.outagesOf(host) > 0
   }
 
   /** Whether there has been no fault for this long; by default, none at all. */
@@ -217,6 +246,14 @@ export class World {
       (options, observer) => ({ ...options, ...observer.managerOptions?.(host) }),
       { features: [...managerFeatures(io), probe], raftTickMs: RAFT_TICK_MS, contacts },
     )
+  }
+
+  get #recentOutages(): readonly Outage[] {
+    return this.#outages.filter(({ endMs }) => this.nowMs - endMs < RECOVERY_MS)
+  }
+
+  get #managerCount(): number {
+    return this.hosts.filter(({ isManager }) => isManager).length
   }
 
   #anyManager(): Host {

@@ -101,7 +101,7 @@ export const BACKUPS: WorldFeature = {
       weight: 1,
       draw: draft => (anyVolume(draft) === undefined ? undefined : { forMs: draft.dice.wide(10_000, 150_000) }),
       tell: ({ forMs }) => `the repository of backups is down for ${(forMs / 1000).toFixed(1)} s`,
-      run: (world, { forMs }) => world.during(() => world.observerOf(VOLUMES).repository.failFor(forMs)),
+      run: (world, { forMs }) => world.during(() => world.observerOf(VOLUMES).repository.failFor(forMs), []),
     }),
   ],
 }

@@ -43,7 +43,7 @@ export const CLUSTER_VOLUMES: WorldFeature<Storage> = {
       weight: 2,
       draw: ({ dice }) => ({ forMs: dice.wide(2_000, 60_000) }),
       tell: ({ forMs }) => `calls to the storage time out for ${(forMs / 1000).toFixed(1)} s, and some take effect`,
-      run: (world, { forMs }) => world.during(() => world.observerOf(CLUSTER_VOLUMES).failFor(forMs)),
+      run: (world, { forMs }) => world.during(() => world.observerOf(CLUSTER_VOLUMES).failFor(forMs), []),
     }),
   ],
   observe: world => new Storage(world),

@@ -1,8 +1,9 @@
 import type { Task } from '../../../../src/api/generated/objects.ts'
+import { isTaskHealthy, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import { removedServicesOf } from '../../../../src/features/removed-services/manager.ts'
 import { HOST_LABEL } from '../../../../src/features/removed-services/model.ts'
 import type { Container, ContainerEvent } from '../container.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { taskImageOf } from '../services.ts'
 import { mountsOf, volumeMounts } from '../volumes/mounts.ts'
@@ -59,7 +60,9 @@ export class ComposeObserver implements Observer {
     const wereTied = needed
       .flatMap(({ source }) => view.volumesNamed(source))
       .some(({ meta }) => (meta?.createdAtMs ?? 0) >= sinceMs)
-    if (nodes.size > 1 && !isExcused({ 'gets its replicas or says why not': !wereTied }))
+    const tasks = view.tasksOfService(view.findByName('service', `${STACK}_worker`)?.id ?? '').filter(occupiesSlot)
+    const saysWhy = tasks.every(task => isTaskHealthy(task) || Boolean(task.waitsFor || task.status?.err))
+    if (nodes.size > 1 && !isAsPromised('Converges', { 'gets its replicas or says why not': !wereTied && saysWhy }))
       this.#world.violate('Converges', `the worker's volumes are on ${[...nodes].join(' and ')}`)
   }
 

@@ -1,18 +1,14 @@
 /** A Compose project under `shoal up`: a migration, a server that waits for it, and a worker behind the server. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import { makeRequest } from '../../../../src/cli/up/make-request.ts'
-import { reconnecting } from '../../../../src/cli/up/connection.ts'
-import { rollOut } from '../../../../src/cli/up/roll-out.ts'
-import { readState } from '../../../../src/cli/up/stack-state.ts'
 import type { ServiceModel } from '../../../../src/compose/model-service.ts'
-import { withComposeDefaults } from '../../../../src/compose/project/adapt-services.ts'
 import { HOST_LABEL } from '../../../../src/features/removed-services/model.ts'
 import { action, type WorldFeature } from '../feature.ts'
-import { commandContext, projectOf, ROLL_OUT } from '../follow/up.ts'
+import { projectOf } from '../follow/up.ts'
 import { killContainer } from '../services.ts'
 import type { Draft } from '../story.ts'
 import type { World } from '../world.ts'
 import { ComposeObserver, STACK } from './compose-observer.ts'
+import { upProject } from './up-project.ts'
 
 interface Edition {
   readonly version: number
@@ -142,9 +138,7 @@ function drawEdition(draft: Draft): Edition {
   }
 }
 
-/** From the loaded file on, this is the product's code. */
 async function up(world: World, { version, migration, web, volumes }: Edition): Promise<void> {
-  const context = commandContext(world, world.control(), world.clock, new AbortController().signal)
   const service = (image: string, more: ServiceModel): ServiceModel => ({
     image: `${image}:${version}`,
     pull_policy: 'never',
@@ -164,10 +158,5 @@ async function up(world: World, { version, migration, web, volumes }: Edition): 
       depends_on: { web: { condition: 'service_started' } },
     }),
   })
-  const model = withComposeDefaults({ ...plain.model, volumes: { static: {}, media: {} } }, () => true)
-  const project = { ...plain, model }
-  const start = await reconnecting(context, async () => readState(context, STACK))
-  const options = { withRegistryAuth: false, publishesExposed: false, recreates: () => false }
-  const request = await makeRequest(context, project, start.services, options)
-  await rollOut(context, project, request, start, { ...ROLL_OUT, prune: false, acceptsRisks: true, isDryRun: false })
+  await upProject(world, { ...plain, model: { ...plain.model, volumes: { static: {}, media: {} } } })
 }

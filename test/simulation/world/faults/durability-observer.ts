@@ -45,7 +45,12 @@ export class DurabilityObserver implements Observer {
     const expected = [...this.#acknowledged]
     const { signal } = new AbortController()
     const configs = await this.#world.control(host).list('config', {}, signal)
-    if (isExcused({ 'A manager without a leader serves stale reads': this.#world.staleness.ofMs(signal) > 0 })) return
+    if (
+      isExcused('AcknowledgedLasts', {
+        'A manager without a leader serves stale reads': this.#world.staleness.ofMs(signal) > 0,
+      })
+    )
+      return
     const missing = expected.find(name => configs.every(({ spec }) => spec?.annotations?.name !== name))
     if (missing !== undefined) this.#world.violate('AcknowledgedLasts', `${host.name} does not list ${missing}`)
   }

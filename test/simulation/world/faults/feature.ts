@@ -6,6 +6,8 @@ import type { World } from '../world.ts'
 import { DurabilityObserver } from './durability-observer.ts'
 
 const LEADER = 'the leader'
+/** The only fault that hits all hosts. */
+const PACKET_LOSS = 'packet loss'
 
 /** @param inflict returns the function that ends the fault */
 function fault(
@@ -18,15 +20,17 @@ function fault(
     weight,
     draw: draft => ({ host: draft.dice.chance(0.3) ? LEADER : draft.anyHost(), forMs: draft.dice.wide(500, 150_000) }),
     tell: ({ host, forMs }) => `${kind} on ${host}, for ${(forMs / 1000).toFixed(1)} s`,
-    run: (world, { host, forMs }) =>
-      world.during(async () => {
-        const target = host === LEADER ? world.leader : world.host(host)
+    run: (world, { host, forMs }) => {
+      const target = host === LEADER ? world.leader : world.host(host)
+      const hit = target === undefined ? [] : kind === PACKET_LOSS ? world.hosts : world.dependentsOf(target)
+      return world.during(async () => {
         if (target === undefined || target.isGone) return
         const end = await inflict(target, world)
         await world.clock.sleep(forMs)
         await end()
         world.log(`${kind} on ${target.name} is over`)
-      }),
+      }, hit)
+    },
   })
 }
 
@@ -66,7 +70,7 @@ export const FAULTS: WorldFeature<DurabilityObserver> = {
       host.manager.disk.faults.room = { bytes: 0 }
       return () => (host.diskProblem = host.manager.disk.faults.room = undefined)
     }),
-    fault('packet loss', 0.5, (_host, { sim: { faults } }) => {
+    fault(PACKET_LOSS, 0.5, (_host, { sim: { faults } }) => {
       faults.faults = { lossRate: 0.02, delayMinMs: 1, delayMaxMs: 200 }
       return () => (faults.faults = { lossRate: 0, delayMinMs: 1, delayMaxMs: 5 })
     }),

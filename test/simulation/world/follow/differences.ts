@@ -22,7 +22,7 @@ export function differenceFrom(
     )
     if (
       wanted.mode === undefined &&
-      !isExcused({ 'Autoscaling, schedules and image updates keep what they have set': isScaled }) &&
+      !isExcused('FollowsGit', { 'Autoscaling, schedules and image updates keep what they have set': isScaled }) &&
       replicasOf(spec) !== (wanted.replicas ?? 1)
     )
       return `${name} has ${replicasOf(spec)} replicas, and its file says ${wanted.replicas ?? 1}`
@@ -44,6 +44,6 @@ function allows({ image, labels }: ServiceFile, running: string): boolean {
   const isInRange = policy?.onlyNotifies === false && Number(found.tag) < (policy.below ?? 0)
   return (
     asked.name === found.name &&
-    (asked.tag === found.tag || isExcused({ 'image updates keep what they have set': isInRange }))
+    (asked.tag === found.tag || isExcused('FollowsGit', { 'image updates keep what they have set': isInRange }))
   )
 }

@@ -28,8 +28,13 @@ export class NetworkObserver implements Observer {
   onContainer(container: Container, event: ContainerEvent): void {
     if (event === 'started') this.#checkAddresses(container)
     if (event !== 'stopping' || container.servedMs === undefined) return
-    if (isExcused({ "A disconnected node's load balancers are not updated": !this.#world.hasRecovered })) return
-    const host = this.#world.hosts.find(({ daemon }) =>
+    const connected = this.#world.hosts.filter(
+      host =>
+        !isExcused('KeepsServing', {
+          "A disconnected node's load balancers are not updated": this.#world.mayBeDisconnected(host),
+        }),
+    )
+    const host = connected.find(({ daemon }) =>
       daemon?.executor.tables.some(({ endpoints }) =>
         endpoints.some(({ taskId, ready }) => ready && taskId === container.task.id),
       ),
@@ -62,14 +67,16 @@ export class NetworkObserver implements Observer {
       const shared = other !== container && other.isRunning && claimsOf(other).find(claim => own.includes(claim))
       if (typeof shared !== 'string') continue
       const isCutOff = view.get('node', other.host.name)?.status?.state !== 'ready' || !this.#world.hasRecovered
-      if (!isExcused({ 'The cluster cannot stop a container on a node that it does not reach': isCutOff }))
+      if (!isExcused('OneOwner', { 'The cluster cannot stop a container on a node that it does not reach': isCutOff }))
         this.#violate(shared, other.name, container.name)
     }
     for (const service of view.list('service'))
       for (const { networkId, address } of service.endpoint?.virtualIps ?? [])
         if (
           own.includes(`address ${address} on ${networkId}`) &&
-          !isExcused({ 'cannot stop a container on a node that it does not reach': !this.#world.hasRecovered })
+          !isExcused('OneOwner', {
+            'cannot stop a container on a node that it does not reach': !this.#world.hasRecovered,
+          })
         )
           this.#violate(`address ${address}`, nameOf(service), container.name)
   }

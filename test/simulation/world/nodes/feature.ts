@@ -50,7 +50,7 @@ export const NODES: WorldFeature = {
         const host = world.host(args.host)
         if (world.view.get('node', host.name)?.spec?.role !== 'worker' || host.isManager) return
         host.isGone = true
-        await world.during(() => host.cutPower())
+        await world.during(() => host.cutPower(), [host])
         await world.control().remove('node', host.name, { force: true })
       },
     }),

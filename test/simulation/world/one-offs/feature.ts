@@ -92,7 +92,9 @@ function observer(world: World): Observer {
       const isGone = (nodeId: string): boolean => world.hosts.some(host => host.name === nodeId && host.isGone)
       const task = world.view
         .list('task')
-        .find(each => isOneOff(each) && !isExcused({ "A down node's task records stay": isGone(each.nodeId) }))
+        .find(
+          each => isOneOff(each) && !isExcused('Converges', { "A down node's task records stay": isGone(each.nodeId) }),
+        )
       return (
         task && `the one-off task ${task.annotations?.name} is ${stateOf(task)}, and ${task.desiredState} is desired`
       )

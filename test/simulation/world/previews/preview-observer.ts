@@ -7,7 +7,7 @@ import { livePreviews } from '../../../../src/features/previews/manager/records.
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { nameOf } from '../services.ts'
 import type { World } from '../world.ts'
@@ -43,19 +43,19 @@ export class PreviewObserver implements Observer {
 
   async atRest(): Promise<void> {
     const { view } = this.#world
-    const tasks = view
-      .list('task')
-      .filter(
-        ({ nodeId }) =>
-          !isExcused({ "A down node's task records stay": view.get('node', nodeId)?.status?.state === 'down' }),
-      )
+    const tasks = view.list('task').filter(
+      ({ nodeId }) =>
+        !isExcused('FollowsGit', {
+          "A down node's task records stay": view.get('node', nodeId)?.status?.state === 'down',
+        }),
+    )
     for (const [id, stack] of this.#stacks) {
       // A preview stays, without its services, while a cluster volume uses one of its secrets.
       const isUsed = (secret: Secret): boolean =>
         stackOf(secret.spec?.annotations) === stack &&
         orReason(() => refuseSecretOfVolume(view, nameOf(secret))) !== undefined
       if (
-        isExcused({ 'or cluster volumes still use': view.list('secret').some(isUsed) }) &&
+        isAsPromised('FollowsGit', { 'or cluster volumes still use': view.list('secret').some(isUsed) }) &&
         stackObjects(view, stack).services.length === 0
       )
         continue

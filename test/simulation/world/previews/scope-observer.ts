@@ -1,7 +1,7 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { nameOf } from '../services.ts'
 import type { World } from '../world.ts'
@@ -44,7 +44,7 @@ export class ScopeObserver implements Observer {
         .map(({ target }) => view.get('network', target))
         .filter(
           network =>
-            !isExcused({
+            !isAsPromised('SecretsStayPrivate', {
               'only if they are shared with it': network?.spec?.annotations?.labels['shoal.shared-with'] === stack,
             }),
         ),

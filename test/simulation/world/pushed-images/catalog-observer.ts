@@ -32,7 +32,7 @@ export class CatalogObserver implements Observer {
     for (const { repository, digest } of imagesOf(before)) {
       if (imagesOf(view).some(image => image.digest === digest)) continue
       this.#world.count('a pushed image is dropped')
-      const isNamed = isExcused({
+      const isNamed = isExcused('CleanupKeepsNeeded', {
         'Removing an image by name blocks rollbacks to it': this.named.some(name => repository.endsWith(`/${name}`)),
       })
       const need = needsIn(view).find(({ image, isGuarded }) => image.endsWith(digest) && (isGuarded || !isNamed))

@@ -4,7 +4,7 @@ import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { Limiter } from '../../../../src/base/async/limiter.ts'
 import { isSameData } from '../../../../src/base/same-data.ts'
 import { cannotServe, isGoodImage } from '../behaviour.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { fitsNowhere, healthyContainers, imageOf, isServer, nameOf, rolloutOf, wantedReplicas } from '../services.ts'
 import type { StackFile } from '../stack-file.ts'
@@ -101,7 +101,7 @@ export class ReleaseObserver implements Observer {
       bad: bad && versionOf(bad),
       isRollbackDue:
         release?.rollsBack === true &&
-        !isExcused({ 'returns to the newest version that ran well': history?.recent === undefined }),
+        !isAsPromised('DeploysWhole', { 'returns to the newest version that ran well': history?.recent === undefined }),
     })
   }
 

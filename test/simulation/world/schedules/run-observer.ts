@@ -1,7 +1,7 @@
 import { jobSizeOf } from '../../../../src/api/swarm/defaults.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { behaviourOf } from '../behaviour.ts'
 import { describeTasks, imageOf, nameOf } from '../services.ts'
@@ -28,7 +28,8 @@ export class RunObserver implements Observer {
       const { id, serviceId, jobIteration, desiredState } = change.object
       const service = view.get('service', serviceId)
       if (service?.spec?.replicatedJob === undefined) continue
-      if (isExcused({ 'A job whose node is lost restarts elsewhere': desiredState !== 'complete' })) continue
+      if (isExcused('RunsOnce', { 'A job whose node is lost restarts elsewhere': desiredState !== 'complete' }))
+        continue
       if (jobIteration !== service.jobStatus?.iteration) continue
       const key = `${serviceId}/${jobIteration}`
       const tasks = (this.#completed.get(key) ?? new Set()).add(id)
@@ -47,16 +48,16 @@ export class RunObserver implements Observer {
       if (
         replicatedJob === undefined ||
         service.schedule !== undefined ||
-        isExcused({ 'unless its tasks fail for good': template?.restart?.condition === 'none' })
+        isAsPromised('RunsOnce', { 'unless its tasks fail for good': template?.restart?.condition === 'none' })
       )
         continue
       const tasks = view.tasksOfService(service.id).filter(isTaskDesired)
-      const waits = tasks.some(task => isTaskLive(task) && (task.waitsFor !== undefined || task.status?.err))
+      const waits = tasks.some(task => isTaskLive(task) && Boolean(task.waitsFor || task.status?.err))
       const isDone =
         tasks.filter(task => stateOf(task) === 'complete').length >= jobSizeOf(replicatedJob).totalCompletions
       if (
         behaviourOf(imageOf(service.spec)).kind === 'exits' &&
-        !isExcused({ 'gets its replicas or says why not': waits }) &&
+        !isAsPromised('Converges', { 'gets its replicas or says why not': waits }) &&
         !isDone
       )
         return `the job ${nameOf(service)} is not complete: ${describeTasks(view, service)}`
@@ -71,7 +72,7 @@ export class RunObserver implements Observer {
       if (spec?.annotations?.labels['swarm.cronjob.enable'] === undefined) continue
       if (
         nowMs - (schedule?.lastRunMs ?? 0) > MINUTE_MS + 1000 &&
-        !isExcused({ 'A run is also [skipped]': schedule?.message.startsWith('skipped') })
+        !isExcused('RunsOnce', { 'A run is also [skipped]': schedule?.message.startsWith('skipped') })
       )
         this.#world.violate('RunsOnce', `${nameOf(service)} has missed its run of this minute: ${schedule?.message}`)
     }

@@ -47,7 +47,7 @@ export class SecretObserver implements Observer {
 }
 
 function isOfIngress(secret: Secret): boolean {
-  return isExcused({
+  return isExcused('SecretsStayPrivate', {
     'HTTP ingress nodes receive the certificates and password files of all routes':
       secret.certificate !== undefined || /_(tls|users)\b/.test(nameOf(secret)),
   })
@@ -60,7 +60,7 @@ function storedId(id: string): string {
 
 function* usersOf(view: StoreView, kind: BlobKind, blob: Blob): Iterable<string> {
   const uses = (spec: TaskSpec | undefined): boolean => blobIdsOf(spec, kind).includes(blob.id)
-  const isCleanup = !isExcused({
+  const isCleanup = !isExcused('CleanupKeepsNeeded', {
     'Removing a secret by name removes its earlier versions':
       view.findByName(kind, blob.earlierVersionOf) === undefined,
   })

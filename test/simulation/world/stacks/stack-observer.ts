@@ -82,7 +82,9 @@ function hasApplied(view: StoreView, { name, services }: StackFile): boolean {
     const { spec } = view.findByName('service', `${name}_${wanted.name}`) ?? {}
     return (
       imageOf(spec) === wanted.image ||
-      isExcused({ 'image updates keep what they have set': spec?.annotations?.labels['shoal.update'] !== undefined })
+      isExcused('DeploysWhole', {
+        'image updates keep what they have set': spec?.annotations?.labels['shoal.update'] !== undefined,
+      })
     )
   })
 }

@@ -99,7 +99,7 @@ export class AlertObserver implements Observer {
       if (
         this.#downForMs(service) > ALERTED_MS &&
         !isTold &&
-        !isExcused({ 'A task that is starting gets five minutes': isStarting })
+        !isExcused('AlertsOnce', { 'A task that is starting gets five minutes': isStarting })
       )
         this.#violate(`${nameOf(service)} is below its replicas, and no alert is open: ${describeTasks(view, service)}`)
     }
@@ -107,7 +107,7 @@ export class AlertObserver implements Observer {
 
   leftover(): string | undefined {
     const isFirst = ({ id }: Trouble): boolean =>
-      !isExcused({
+      !isExcused('AlertsOnce', {
         'A problem that keeps coming back is resolved after ten minutes or more':
           this.#flapping.has(id) || this.told.filter(each => each.id === id).length !== 1,
       })
@@ -116,14 +116,14 @@ export class AlertObserver implements Observer {
   }
 
   #receive({ id, news }: AlertMessage): undefined {
-    if (isExcused({ 'a message may arrive twice with the same ID': this.#messageIds.has(id) })) return
+    if (isExcused('AlertsOnce', { 'a message may arrive twice with the same ID': this.#messageIds.has(id) })) return
     this.#messageIds.add(id)
     for (const { change, trouble, isFlapping } of news) {
       if (trouble === undefined) continue
       this.#world.log(`  alert, ${change}: ${trouble.title}`)
       this.#world.count(`alert: ${change} ${trouble.kind}`)
       if (!this.#hasCause(trouble) && this.#world.isCalm()) this.#violate(`routine work has sent "${trouble.title}"`)
-      const mayRepeat = isExcused({
+      const mayRepeat = isExcused('AlertsOnce', {
         'Both sides of a partition may report the lost quorum': trouble.kind === 'quorum-lost',
         "A channel that was down gets only each problem's latest state": this.#world.mentions('channel outage'),
       })
@@ -132,7 +132,7 @@ export class AlertObserver implements Observer {
       if (change === 'resolved' && !this.#open.has(trouble.id) && !mayRepeat)
         this.#violate(`"${trouble.title}" is resolved, but was not open`)
       if (change === 'resolved') this.#open.delete(trouble.id)
-      else if (!isExcused({ 'One-time events, such as a rollback, send no resolution': trouble.isEvent }))
+      else if (!isExcused('AlertsOnce', { 'One-time events, such as a rollback, send no resolution': trouble.isEvent }))
         this.#open.set(trouble.id, trouble)
       if (change === 'firing') this.told.push(trouble)
       if (isFlapping) this.#flapping.add(trouble.id)
@@ -153,7 +153,7 @@ export class AlertObserver implements Observer {
 /** Not routine: a version that cannot run, starts slowly, or has no node, and a wait for another service. */
 function isRoutineChange(view: StoreView, service: Service): boolean {
   const image = imageOf(service.spec)
-  const isPlain = isGoodImage(image) && !/^(slow|lingering)/.test(image) && nodesFor(view, service).length > 0
+  const isPlain = isGoodImage(image) && !/^(slow|imports|lingering)/.test(image) && nodesFor(view, service).length > 0
   return (
     !isServer(service) ||
     (isPlain &&

@@ -39,7 +39,7 @@ export const ALERTS: WorldFeature<AlertObserver> = {
       weight: 0.5,
       draw: ({ dice }) => ({ forMs: dice.wide(5_000, 200_000) }),
       tell: ({ forMs }) => `the channel of alerts is down for ${(forMs / 1000).toFixed(1)} s`,
-      run: (world, { forMs }) => world.during(() => world.observerOf(ALERTS).failFor(forMs)),
+      run: (world, { forMs }) => world.during(() => world.observerOf(ALERTS).failFor(forMs), []),
     }),
   ],
   observe: world => new AlertObserver(world, service => world.observerOf(STATUS).downForMs(service)),

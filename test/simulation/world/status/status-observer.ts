@@ -7,7 +7,7 @@ import type { Trouble } from '../../../../src/api/generated/troubles.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import { ignoreFailure } from '../commands.ts'
 import type { Container, ContainerEvent } from '../container.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   describeTasks,
@@ -108,10 +108,14 @@ export class StatusObserver implements Observer {
 
   #checkCompleted(view: StoreView, service: Service): void {
     if (!isServer(service)) return
-    const isSkipped = (task: Task): boolean =>
-      isExcused({ 'paused nodes of a global service': isOnPausedNode(view, task) })
-    const tasks = view.tasksOfService(service.id).filter(task => occupiesSlot(task) && !isSkipped(task))
+    const { message = '', dirtySlotsTotal = 0, failuresAcceptedAtMs } = service.updateStatus ?? {}
     const image = imageOf(service.spec)
+    const isSkipped = (task: Task): boolean =>
+      isAsPromised('StatusIsTrue', {
+        'its message names the exceptions: paused nodes of a global service':
+          isOnPausedNode(view, task) && (taskImageOf(task) === image || message.includes('paused nodes')),
+      })
+    const tasks = view.tasksOfService(service.id).filter(task => occupiesSlot(task) && !isSkipped(task))
     // The task of a slot may have been killed or moved since it proved the version.
     const hasServed = (slot: number, nodeId: string): boolean =>
       this.#world.containers.some(
@@ -122,12 +126,15 @@ export class StatusObserver implements Observer {
           (slot === 0 ? task.nodeId === nodeId : task.slot === slot),
       )
     const behind = tasks.filter(task => taskImageOf(task) !== image || !hasServed(task.slot, task.nodeId))
-    const tolerates = rolloutOf(service).maxFailureRatio > 0 || service.updateStatus?.failuresAcceptedAtMs !== undefined
-    if (
-      behind.length > 0 &&
-      !isExcused({ 'failures that its settings or a resume tolerate': tolerates && behind.length < tasks.length })
-    )
-      this.#violate(view, service, `says "${service.updateStatus?.message}" before all replicas run ${image}`)
+    const [failed, all] = [countSlots(behind), countSlots(tasks)]
+    // The ratio refers to the replicas that the update began with, which scaling may have made fewer since.
+    const isWithinRatio = failed / Math.max(all, dirtySlotsTotal) <= rolloutOf(service).maxFailureRatio
+    const isTolerated = isAsPromised('StatusIsTrue', {
+      'failures that its settings or a resume tolerate':
+        (isWithinRatio || failuresAcceptedAtMs !== undefined) && failed < all && message.includes('was tolerated'),
+    })
+    if (failed > 0 && !isTolerated)
+      this.#violate(view, service, `says "${message}" while ${failed} of ${all} replicas have not run ${image}`)
   }
 
   #violate(view: StoreView, service: Service, what: string): void {
@@ -140,7 +147,7 @@ export function isAbout({ subject, explains, title, cause }: Trouble, service: S
   const isNamed = `${title} ${cause}`.includes(nameOf(service))
   return (
     subject?.id === service.id ||
-    isExcused({ 'are grouped under it': explains.some(id => id.includes(service.id)) }) ||
+    isExcused('StatusIsTrue', { 'are grouped under it': explains.some(id => id.includes(service.id)) }) ||
     isNamed
   )
 }
@@ -162,10 +169,14 @@ function mayBeShort(view: StoreView, service: Service): boolean {
     .tasksOfService(service.id)
     .some(each => behaviourOf(taskImageOf(each)).kind === 'exits' && (each.spec?.restart?.condition ?? 'any') !== 'any')
   const waits = view.tasksOfService(service.id).some(each => each.waitsFor !== undefined && occupiesSlot(each))
-  return isExcused({
+  return isExcused('StatusIsTrue', {
     'nor is a service that has run to completion': hasExited && (!looksLikeServer || isAwaited),
     'one that waits for another service half an hour': waits,
   })
+}
+
+function countSlots(tasks: readonly Task[]): number {
+  return new Set(tasks.map(({ slot, nodeId }) => slot || nodeId)).size
 }
 
 function titlesOf(troubles: readonly Trouble[]): string {

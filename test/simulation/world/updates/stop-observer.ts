@@ -3,10 +3,18 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
 import { type EffectiveUpdateConfig } from '../../../../src/api/swarm/defaults.ts'
 import type { Node, Service, Task } from '../../../../src/api/generated/objects.ts'
+import type { Resources } from '../../../../src/api/generated/specs.ts'
 import { gpuDemandOf } from '../../../../src/api/swarm/host/gpus.ts'
-import { isAtLeast, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import {
+  isAtLeast,
+  isTaskHealthy,
+  isTaskLive,
+  isTerminal,
+  occupiesSlot,
+  stateOf,
+} from '../../../../src/api/swarm/task-state.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   alwaysRestarts,
@@ -85,12 +93,14 @@ export class StopObserver implements Observer {
       this.#judgeLastTask(view, service, task, tasks) ??
       (successors.length === 0 || successors.some(isTaskHealthy)
         ? undefined
-        : (judgeSuccessors(task, successors) ?? this.#judgeGap(service, task, successors, tasks)))
+        : (judgeSuccessors(view, task, successors) ?? this.#judgeGap(service, task, successors, tasks)))
     if (fault !== undefined)
       this.#world.violate('KeepsServing', `${nameOf(service)}: ${fault}. Its tasks: ${describeTasks(view, service)}`)
   }
 
   #isExcused(view: StoreView, service: Service, task: Task, successors: readonly Task[]): boolean {
+    if (isAsPromised('KeepsServing', { 'scaling (except to zero)': service.spec?.replicated?.replicas === 0 }))
+      return true
     const displacedMs = this.#world.nowMs + REPORT_MS - (this.#displacedAtMs.get(task.id) ?? Infinity)
     const isPlaced = successors.some(other => isAtLeast(stateOf(other), 'assigned'))
     // A running update fills the slot in the commit that empties it.
@@ -100,9 +110,8 @@ export class StopObserver implements Observer {
       const volume = view.get('clustervolume', id)
       return volume?.isRemoved !== false || volume.spec?.availability === 'drain'
     }
-    return isExcused({
+    return isExcused('KeepsServing', {
       "A lost node's tasks are replaced at once": (view.get('node', task.nodeId)?.status?.state ?? 'down') === 'down',
-      'scaling (except to zero)': service.spec?.replicated?.replicas === 0,
       '`max_failure_ratio: 1` lets an update stop every task': rolloutOf(service).maxFailureRatio >= 1,
       'resuming it stops a global service that no node suits': isResumed && task.slot === 0 && successors.length === 0,
       'Moving a volume pauses its service': task.volumes?.ids.some(id => view.get('volume', id)?.move !== undefined),
@@ -125,7 +134,7 @@ export class StopObserver implements Observer {
     // The update of a global service can try its version only on nodes that are not paused.
     const isOnly = others.every(other => slotOf(other) === slotOf(task) || isOnPausedNode(view, other))
     const isSameVersion = successors.every(other => taskImageOf(other) === taskImageOf(task))
-    const isAllowed = isExcused({
+    const isAllowed = isExcused('KeepsServing', {
       'A single replica is down while it is replaced':
         makesRoom && (isOnly || (this.#displacedAtMs.has(task.id) && isSameVersion)),
     })
@@ -141,7 +150,9 @@ export class StopObserver implements Observer {
     const known = [...(this.#interrupted.get(service.id) ?? [])].filter(slot => slots.has(slot))
     const interrupted = new Set([...known, slotOf(task)])
     this.#interrupted.set(service.id, interrupted)
-    const mayStop = isExcused({ 'no more than `parallelism` at a time': mustMakeRoom(service, task, successors) })
+    const mayStop = isAsPromised('KeepsServing', {
+      'no more than `parallelism` at a time': mustMakeRoom(service, task, successors),
+    })
     const allowed = mayStop ? rolloutOf(service).parallelism || Infinity : 0
     if (interrupted.size <= allowed) return undefined
     return `${interrupted.size} replicas are stopped at once, and its settings allow ${allowed}`
@@ -153,12 +164,14 @@ export class StopObserver implements Observer {
     // A task that ends with status 0 after the monitor period has not failed, and its restart takes its place.
     if (
       behaviourOf(taskImageOf(task)).kind === 'exits' &&
-      isExcused({ 'before a new one has served for the `monitor` period': hasServed })
+      isAsPromised('KeepsServing', { 'before a new one has served for the `monitor` period': hasServed })
     )
       return true
-    const isTrusted = isExcused({
+    const isTrusted = isExcused('KeepsServing', {
       'a version that fails after `monitor` counts as good': hasServed,
-      "An unresponsive node's tasks count as running": !this.#world.hasRecovered,
+      'count as serving until it is marked as down': this.#world.hosts.some(
+        host => host.name === task.nodeId && this.#world.mayBeDisconnected(host),
+      ),
     })
     return isTaskHealthy(task) && (isGoodImage(taskImageOf(task)) || isTrusted)
   }
@@ -173,16 +186,43 @@ export class StopObserver implements Observer {
 }
 
 /** A successor without a node may wait for what only its predecessor can free. */
-function judgeSuccessors(task: Task, successors: readonly Task[]): string | undefined {
+function judgeSuccessors(view: StoreView, task: Task, successors: readonly Task[]): string | undefined {
   const stopped = `the task of slot ${slotOf(task)} is stopped for one that`
   if (successors.every(({ spec }) => fitsNowhere(spec))) return `${stopped} fits on no node`
   if (successors.every(other => behaviourOf(taskImageOf(other)).kind === 'missing')) return `${stopped} has no image`
   const hasPlace = successors.some(
     other =>
       isAtLeast(stateOf(other), 'assigned') ||
-      isExcused({ 'A task stops first if its successor needs its place': isCrowded(other) }),
+      isExcused('KeepsServing', {
+        'A task stops first if its successor needs its place': isCrowded(other) || needsReservation(view, task, other),
+      }),
   )
   return hasPlace ? undefined : `${stopped} has no node yet`
+}
+
+/** Whether a stop-first successor reserves more than the task's node has left, of something that the task reserves. */
+function needsReservation(view: StoreView, task: Task, successor: Task): boolean {
+  if (successor.restart?.waitForPredecessor !== true) return false
+  // Stopping tasks count: the room that they leave is kept for their successors.
+  const claims = view.tasksOfNode(task.nodeId).filter(other => other.id !== successor.id && isTaskLive(other))
+  const lacks = (amountOf: (resources: Resources | undefined) => number): boolean => {
+    const reserved = ({ spec }: Task): number => amountOf(spec?.resources?.reservations)
+    const total = [...claims, successor].reduce((sum, each) => sum + reserved(each), 0)
+    return (
+      Math.min(reserved(task), reserved(successor)) > 0 &&
+      total > amountOf(view.get('node', task.nodeId)?.description?.resources)
+    )
+  }
+  const kinds = task.spec?.resources?.reservations?.generic.map(({ kind }) => kind) ?? []
+  return (
+    lacks(resources => resources?.memoryBytes ?? 0) ||
+    lacks(resources => resources?.nanoCpus ?? 0) ||
+    kinds.some(kind => lacks(resources => countOf(resources, kind)))
+  )
+}
+
+function countOf(resources: Resources | undefined, kind: string): number {
+  return (resources?.generic ?? []).reduce((sum, each) => sum + (each.kind === kind ? (each.discrete ?? 1) : 0), 0)
 }
 
 /** The order may have changed since a stop-first successor was created. */
@@ -199,7 +239,6 @@ function isCrowded({ spec, endpoint, status }: Task): boolean {
     endpoint?.spec?.ports.some(({ publishMode }) => publishMode === 'host') === true ||
     (spec?.placement?.replicasMax ?? 0) > 0 ||
     spec?.placement?.constraints.some(each => each.startsWith('service.')) === true ||
-    spec?.resources?.reservations !== undefined ||
     gpuDemandOf(spec) !== undefined ||
     spec?.container?.mounts.some(({ type }) => type === 'cluster') === true ||
     (status?.state === 'new' && status.err !== '')

@@ -49,7 +49,7 @@ export class VerdictObserver implements Observer {
     if (old === undefined) this.#firstImages.set(service.id, image)
     else if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
     const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
-    const staysStopped = isExcused({
+    const staysStopped = isExcused('DeploysWhole', {
       'A service without replicas may return to a version that never ran well':
         service.spec?.replicated?.replicas === 0 &&
         (old?.spec?.replicated?.replicas === 0 ||

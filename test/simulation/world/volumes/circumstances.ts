@@ -68,7 +68,7 @@ export async function inflict(world: World, name: string, { kind, forMs, isTarge
     if (kind === 'power cut') host.start()
     else for (const other of others) faults.heal(nodeId, other)
     world.log(`${kind} on ${nodeId} is over`)
-  })
+  }, world.dependentsOf(host))
 }
 
 /** The command, in a share of its steps with its services stopped, or with an outage before or after it. */

@@ -101,7 +101,11 @@ export class DataModel {
   displace(name: string, lineage: Lineage): void {
     const { primary, slots } = this.#expected(name)
     for (const [key, own] of slots)
-      if (isExcused({ 'sets aside the volume of a replica that was scaled away': own === lineage && own !== primary }))
+      if (
+        isExcused('VolumeKeepsData', {
+          'sets aside the volume of a replica that was scaled away': own === lineage && own !== primary,
+        })
+      )
         slots.delete(key)
   }
 
@@ -118,7 +122,7 @@ export class DataModel {
     const outranked = records.filter(({ nodeId }) => nodeId !== records[0]?.nodeId)
     for (const source of sources) {
       if (
-        isExcused({
+        isExcused('VolumeKeepsData', {
           'scaling down keeps the oldest in use': view.volumesNamed(source).some(record => outranked.includes(record)),
         })
       )
@@ -159,7 +163,7 @@ export class DataModel {
     if (found !== undefined && !lineages.has(found.lineage)) return 'which is the data of another volume'
     // A one-off task gets the volume of the replica on the node that it is sent to, which may be a new one.
     if (
-      isExcused({ 'or a one-off task, you choose the data': task.oneOff !== undefined }) &&
+      isExcused('VolumeKeepsData', { 'or a one-off task, you choose the data': task.oneOff !== undefined }) &&
       (found !== undefined || task.slot > 1)
     )
       return undefined
@@ -170,7 +174,7 @@ export class DataModel {
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
     if (
       found !== undefined &&
-      isExcused({ 'An additional replica may get [its own empty volume]': task.slot > 1 }) &&
+      isExcused('VolumeKeepsData', { 'An additional replica may get [its own empty volume]': task.slot > 1 }) &&
       lastOfSlots.get(replicaOf(task)) === found.lineage
     )
       return undefined
@@ -179,16 +183,21 @@ export class DataModel {
     const { view } = this.#world
     const record = view.volumesNamed(name).find(({ nodeId }) => nodeId === task.nodeId)
     const isShared = record?.users.some(({ service }) => service !== task.serviceAnnotations?.name)
-    if (found !== undefined && isExcused({ 'Services that name the same volume share its data': isShared }))
+    if (
+      found !== undefined &&
+      isExcused('VolumeKeepsData', { 'Services that name the same volume share its data': isShared })
+    )
       return undefined
     const home = view.get('node', view.volumesNamed(name).find(({ isSecondary }) => isSecondary !== true)?.nodeId ?? '')
     if (
       found !== undefined &&
       home !== undefined &&
-      isExcused({ 'constraints can select another': !nodeMeetsConstraints(task.spec?.placement?.constraints, home) })
+      isExcused('VolumeKeepsData', {
+        'constraints can select another': !nodeMeetsConstraints(task.spec?.placement?.constraints, home),
+      })
     )
       return undefined
-    const mayHaveOwn = isExcused({
+    const mayHaveOwn = isExcused('VolumeKeepsData', {
       'An additional replica may get [its own empty volume]': this.#mayHaveOwn.get(task.id)?.includes(name),
     })
     return mayHaveOwn ? undefined : `although there is ${primary.title}`
@@ -201,7 +210,7 @@ export class DataModel {
 
   #mayContinueFromCopy(name: string, lineage: Lineage | undefined): boolean {
     const permits = lineage === undefined ? [] : this.permits.of(lineage).filter(({ allows }) => allows === 'older')
-    if (!isExcused({ 'Continuing from a copy loses later writes': permits.length > 0 })) return false
+    if (!isExcused('VolumeKeepsData', { 'Continuing from a copy loses later writes': permits.length > 0 })) return false
     this.#world.count('volume: a container continues from a copy')
     if (permits.every(({ isAutomatic }) => isAutomatic)) this.failedOver.add(name)
     return true

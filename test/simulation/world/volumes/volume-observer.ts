@@ -3,7 +3,7 @@ import type { Volume } from '../../../../src/api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { SimRepository } from '../backups/sim-repository.ts'
 import type { Container, ContainerEvent } from '../container.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer, TaskHooks } from '../feature.ts'
 import type { Daemon, Host } from '../host.ts'
 import { ALERTS } from '../status/feature.ts'
@@ -114,7 +114,7 @@ export class VolumeObserver implements Observer {
   }
 
   #checkWriters(container: Container, name: string, found: Content): void {
-    const isForced = isExcused({
+    const isForced = isExcused('VolumeKeepsData', {
       'A disconnected node keeps writing': this.model.permits
         .of(found.lineage)
         .some(permit => permit.isForced === true),
@@ -150,11 +150,11 @@ export class VolumeObserver implements Observer {
       (other.branch === content.branch
         ? other.count >= content.count
         : volume === undefined &&
-          isExcused({ 'Continuing from a copy loses later writes': other.branch > content.branch }))
+          isExcused('VolumeKeepsData', { 'Continuing from a copy loses later writes': other.branch > content.branch }))
     const isKept = [...this.#nodes].some(
       ([{ name }, { disk }]) => this.#world.view.get('node', name) !== undefined && disk.stored.some(replaces),
     )
-    if (!isExcused({ 'unless you name it': content.isNamed }) && !content.isBackedUp && !isKept)
+    if (!isAsPromised('VolumeKeepsData', { 'unless you name it': content.isNamed }) && !content.isBackedUp && !isKept)
       this.#world.violate(INVARIANT, `${host.name} deletes ${volume ?? 'a copy'}, the last place of ${content.title}`)
   }
 }
