@@ -11,6 +11,8 @@ import type { NodeDescription, TlsInfo } from '../src/api/generated/objects.ts'
 import { assignmentDigest, omittedOf, restoreOmitted } from '../src/api/calls/resumed-assignments.ts'
 import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'
+import type { AddressSurvey } from '../src/api/generated/addresses.ts'
+import type { Observation } from '../src/api/generated/objects.ts'
 import type { NodeLoad } from '../src/api/generated/load.ts'
 import type { PortConflict, PortSurvey, TakenPort } from '../src/api/generated/ports.ts'
 import type { NodeReport } from '../src/api/generated/troubles.ts'
@@ -37,7 +39,7 @@ const BEAT_TIMEOUT_MS = 5_000
 /** Short, because other nodes wait up to five seconds for the confirmation. */
 const CONFIRM_TIMEOUT_MS = 2_000
 const CONFIRM_BACKOFF = { baseMs: 100, maxMs: 2_000 }
-/** The leader waits no longer for the answer to a port survey. */
+/** The leader waits no longer for the answer to a survey. */
 const SURVEY_TIMEOUT_MS = 3_000
 /** Heartbeat interval until the manager has sent its own. */
 const FIRST_PERIOD_MS = 1_000
@@ -67,6 +69,8 @@ export interface NodeReporter {
   watch(services: readonly string[]): void
   /** The programs of this host that these ports would hide. Absent or undefined: it cannot tell. */
   portConflicts?(ports: readonly TakenPort[]): Promise<readonly PortConflict[] | undefined>
+  /** Sends requests along addresses of this host. Absent: they cannot be checked. */
+  probeAddresses?(survey: AddressSurvey, signal: AbortSignal): Promise<readonly Observation[]>
 }
 
 export interface SessionOptions extends SessionParts {
@@ -171,6 +175,8 @@ export class Session {
     for (let next = await messages.next(); next.done !== true; next = await messages.next()) {
       await this.#take(next.value)
       if (next.value.portSurvey !== undefined) await this.#answerSurvey(next.value.portSurvey, life.signal)
+      // A slow application must not hold up the next message.
+      if (next.value.addressSurvey !== undefined) void this.#answerAddressSurvey(next.value.addressSurvey, life.signal)
     }
   }
 
@@ -267,6 +273,18 @@ export class Session {
     await client
       .unary(DISPATCHER_RPC.answerPortSurvey, answer, { timeoutMs: SURVEY_TIMEOUT_MS, signal })
       .catch((err: unknown) => logger.debug('failed to answer a port survey', { err }))
+  }
+
+  /** Never rejects. Without an answer, the leader relies on other nodes. */
+  async #answerAddressSurvey(survey: AddressSurvey, signal: AbortSignal): Promise<void> {
+    const { client, nodeReporter, logger } = this.#options
+    try {
+      const observations = (await nodeReporter?.probeAddresses?.(survey, signal)) ?? []
+      const answer = { sessionId: this.#sessionId, id: survey.id, observations }
+      await client.unary(DISPATCHER_RPC.answerAddressSurvey, answer, { timeoutMs: SURVEY_TIMEOUT_MS, signal })
+    } catch (err) {
+      logger.debug('failed to answer an address survey', { err })
+    }
   }
 
   async #untilBeat(periodMs: number, signal: AbortSignal): Promise<void> {

@@ -16,6 +16,7 @@ import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
 import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
 import { TaskReaper } from './orchestrator/task-reaper.ts'
+import { AddressObserver } from './stack/address-observer.ts'
 import { StackReconciler } from './stack/stack-reconciler.ts'
 import type { Reconciler } from './store/reconciler.ts'
 import { NO_INVENTORIES, type VolumeInventories } from './store/volume-inventories.ts'
@@ -47,6 +48,7 @@ export interface LeaderComponents extends FeatureParts {
 /** The control loops and services that run on the leader only, for one leadership. */
 export class LeaderWork implements AsyncDisposable {
   readonly dispatcher: Dispatcher
+  readonly addressObserver: AddressObserver
   readonly loadCache: LoadCache
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
@@ -75,6 +77,10 @@ export class LeaderWork implements AsyncDisposable {
     this.dispatcher = createDispatcher(components, { rootRotation, autoscaler, load: this.loadCache })
     this.logBroker = new LogBroker({ store, clock, random, logger })
     this.taskAccessBroker = new TaskAccessBroker({ store, clock, managers: components.managers })
+    this.addressObserver = new AddressObserver({
+      ...{ store, clock, logger },
+      askNode: async (nodeId, survey) => (await this.dispatcher.surveyAddresses(nodeId, survey))?.observations,
+    })
     this.#services = [
       this.logBroker,
       ...(components.troubleMonitor === undefined ? [] : [components.troubleMonitor]),
@@ -85,6 +91,7 @@ export class LeaderWork implements AsyncDisposable {
       ...(csi === undefined ? [] : [new CsiController({ ...components, csi })]),
       rootRotation,
       autoscaler,
+      this.addressObserver,
     ]
   }
 

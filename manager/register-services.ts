@@ -161,6 +161,10 @@ function registerStacks(server: Server, services: ManagerServices, turn: Turn): 
     unaryHandler(request => services.stacks.reportRollout(request)),
   )
   server.handle(
+    STACKS_RPC.observeAddresses,
+    unaryHandler(request => workOf(services.gate).addressObserver.report(request)),
+  )
+  server.handle(
     STACKS_RPC.remove,
     unaryHandler((request, context) => services.stacks.remove(request, cancellationOf(context))),
   )
@@ -228,6 +232,10 @@ function registerDispatcher(server: Server, { gate, attacher }: ManagerServices)
   server.handle(
     DISPATCHER_RPC.answerPortSurvey,
     unaryHandler((request, context) => workOf(gate).dispatcher.answerPortSurvey(request, context)),
+  )
+  server.handle(
+    DISPATCHER_RPC.answerAddressSurvey,
+    unaryHandler((request, context) => workOf(gate).dispatcher.answerAddressSurvey(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.awaitBalancers,

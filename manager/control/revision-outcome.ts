@@ -1,5 +1,6 @@
-/** Derives the outcome of a stack revision from the stored rollouts of the services that it waits for. */
+/** Derives the outcome of a stack revision from the stored rollouts of its services, and what its addresses did. */
 import type { Outcome, Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
+import { addressFault } from '../../src/api/swarm/address-report.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
@@ -47,7 +48,25 @@ export function judgeRevision(
     .toSorted((a, b) => rolloutOf(a).endedAtMs - rolloutOf(b).endedAtMs)
   if (failed !== undefined) return failureOf(failed)
   const isRunning = awaited.some(service => rolloutOf(service).state === 'running' && !hasPassed(service))
-  return { state: isRunning || services.some(service => isRestartDue(view, service)) ? 'running' : 'succeeded' }
+  if (isRunning || services.some(service => isRestartDue(view, service))) return { state: 'running' }
+  const { report } = revision.addressCheck ?? {}
+  const fault = addressFault(report)
+  if (fault === undefined) return { state: 'succeeded' }
+  if (report?.isFinal === true) return { state: 'failed', ...fault }
+  // The requests are repeated only for a revision that has not ended.
+  return { state: revision.outcome?.state === 'running' ? 'running' : 'succeeded' }
+}
+
+/** The service that the revision has changed, and whose address has not answered. */
+export function blamedService(revision: StackRevision | undefined): string | undefined {
+  const fault = addressFault(revision?.addressCheck?.report)
+  return revision?.awaited.find(name => name === fault?.service)
+}
+
+/** Whether only an address has failed the revision, and by no fault of its changes, so that a rollback cannot help. */
+export function hasFailedBlamelessly(revision: StackRevision): boolean {
+  const fault = addressFault(revision.addressCheck?.report)
+  return fault !== undefined && revision.outcome?.reason === fault.reason && blamedService(revision) === undefined
 }
 
 function failureOf(service: Service): Verdict {

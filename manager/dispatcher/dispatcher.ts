@@ -47,14 +47,27 @@ import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-reg
 import { NodeSession, RESTART_GRACE_MS } from './node-session.ts'
 import { Overload } from './overload.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
-import { PortSurveys, type SurveyAnswers } from './port-surveys.ts'
 import { RegistrationPacer } from './registration-pacer.ts'
 import { RestartWatch } from './restart-watch.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
 import { StoreRounds } from './store-rounds.ts'
+import { Surveys } from './surveys.ts'
 import { UnknownNodes } from './unknown-nodes.ts'
-import type { AnswerPortSurveyRequest, AnswerPortSurveyResponse, TakenPort } from '../../src/api/generated/ports.ts'
+import type {
+  AnswerPortSurveyRequest,
+  AnswerPortSurveyResponse,
+  PortConflict,
+  TakenPort,
+} from '../../src/api/generated/ports.ts'
+import type {
+  AddressSurvey,
+  AnswerAddressSurveyRequest,
+  AnswerAddressSurveyResponse,
+} from '../../src/api/generated/addresses.ts'
+import { ADDRESS_REQUEST_TIMEOUT_MS } from '../../src/api/swarm/address-report.ts'
 
+/** How long a survey waits for a node that is connected but silent. */
+const SURVEY_MS = 3_000
 /** A node is down after this many heartbeat periods without a heartbeat. */
 const GRACE_PERIODS = 3
 /** A heartbeat is late when it follows the previous one by this many periods. */
@@ -121,8 +134,9 @@ export class Dispatcher implements AsyncDisposable {
   readonly #registrations: RegistrationPacer
   readonly #messageRounds: StoreRounds
   readonly #completeRounds: StoreRounds
-  readonly #portSurveys: PortSurveys
   readonly #restarts: RestartWatch
+  readonly #portSurveys: Surveys<AnswerPortSurveyRequest>
+  readonly #addressSurveys: Surveys<AnswerAddressSurveyRequest>
   #isStopping = false
 
   constructor(components: DispatcherComponents) {
@@ -149,8 +163,9 @@ export class Dispatcher implements AsyncDisposable {
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
     this.#overload = new Overload(clock, () => this.#sessions.size)
-    this.#portSurveys = new PortSurveys(clock)
     this.#restarts = new RestartWatch(clock)
+    this.#portSurveys = new Surveys(clock)
+    this.#addressSurveys = new Surveys(clock)
     this.#clones = new CloneGuard(components)
     this.#registrations = new RegistrationPacer(components)
     this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
@@ -199,9 +214,9 @@ export class Dispatcher implements AsyncDisposable {
       const message = sessionMessage(this.#deps, this.#deps.store.view(), session)
       if (sent === undefined || isSessionChanged(sent, message)) yield (sent = message)
       if (message.disconnect) return
-      for (const [id, portSurvey] of session.portSurveys) {
-        session.portSurveys.delete(id)
-        yield { ...message, portSurvey }
+      for (const survey of session.surveys) {
+        session.surveys.delete(survey)
+        yield { ...message, ...survey }
       }
       await changed.ready(signal)
       changed.take()
@@ -264,14 +279,36 @@ export class Dispatcher implements AsyncDisposable {
     return {}
   }
 
-  /** Asks those of the nodes that are connected which programs listen on these ports. */
-  async surveyPorts(portsByNode: ReadonlyMap<string, readonly TakenPort[]>): Promise<SurveyAnswers> {
-    const questions = new Map<NodeSession, readonly TakenPort[]>()
-    for (const [nodeId, ports] of portsByNode) {
-      const session = this.#sessions.get(nodeId)
-      if (session?.isConnected === true) questions.set(session, ports)
-    }
-    return this.#portSurveys.ask(questions)
+  /** Asks nodes which programs listen on these ports. A node that does not answer, or cannot tell, is left out. */
+  async surveyPorts(
+    portsByNode: ReadonlyMap<string, readonly TakenPort[]>,
+  ): Promise<ReadonlyMap<string, readonly PortConflict[]>> {
+    const answers = [...portsByNode].map(async ([nodeId, ports]) => {
+      const answer = await this.#portSurveys.ask(
+        this.#sessions.get(nodeId),
+        id => ({ portSurvey: { id, ports } }),
+        SURVEY_MS,
+      )
+      return answer?.found === undefined ? [] : [[nodeId, answer.found.conflicts] as const]
+    })
+    return new Map((await Promise.all(answers)).flat())
+  }
+
+  /** Has a node send requests along addresses. @returns undefined if it does not respond */
+  async surveyAddresses(
+    nodeId: string,
+    survey: Omit<AddressSurvey, 'id'>,
+  ): Promise<AnswerAddressSurveyRequest | undefined> {
+    const timeoutMs = ADDRESS_REQUEST_TIMEOUT_MS + SURVEY_MS
+    return this.#addressSurveys.ask(this.#sessions.get(nodeId), id => ({ addressSurvey: { ...survey, id } }), timeoutMs)
+  }
+
+  async answerAddressSurvey(
+    request: AnswerAddressSurveyRequest,
+    context: RpcContext,
+  ): Promise<AnswerAddressSurveyResponse> {
+    this.#addressSurveys.answer(this.#sessionOf(request.sessionId, context).nodeId, request)
+    return {}
   }
 
   async answerPortSurvey(request: AnswerPortSurveyRequest, context: RpcContext): Promise<AnswerPortSurveyResponse> {

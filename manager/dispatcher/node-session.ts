@@ -1,5 +1,4 @@
-import type { Assignment } from '../../src/api/generated/dispatcher.ts'
-import type { PortSurvey } from '../../src/api/generated/ports.ts'
+import type { Assignment, SessionMessage } from '../../src/api/generated/dispatcher.ts'
 import type { Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { WorkQueue } from '../../src/base/async/work-queue.ts'
@@ -9,6 +8,9 @@ export type SessionStream = 'session' | 'assignments'
 
 /** Time for a restarting daemon to register again: its start takes seconds of CPU time, shared with busy tasks. */
 export const RESTART_GRACE_MS = 90_000
+
+/** A question to a node. */
+export type Survey = Pick<SessionMessage, 'portSurvey' | 'addressSurvey'>
 
 /** Passed instead of a task id when anything may have changed. */
 export const EVERYTHING = ''
@@ -43,8 +45,8 @@ export class NodeSession {
   heardAtMs = 0
   /** The leadership has ended: the session stream sends `disconnect` and closes. */
   isDisconnecting = false
-  /** The surveys that the session stream has yet to send, by id. */
-  readonly portSurveys = new Map<number, PortSurvey>()
+  /** The surveys that the session stream has yet to send. */
+  readonly surveys = new Set<Survey>()
   readonly #streams = new Map<SessionStream, OpenStream>()
   readonly #end = new AbortController()
   #expiry: Timer | undefined

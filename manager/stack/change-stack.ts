@@ -1,11 +1,11 @@
 /** A deployment or rollback as one transaction: it ends the stack's newest revision, and begins the next. */
-import type { StackRevision } from '../../src/api/generated/objects.ts'
+import type { AddressCheck, StackRevision } from '../../src/api/generated/objects.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/generated/stacks.ts'
 import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { confine } from '../control/deployer/confine.ts'
 import { contentInUse, isSameRevision } from '../control/revision-content.ts'
-import { endedRevision, replacedRevision, revisionState } from '../control/revision-outcome.ts'
+import { blamedService, endedRevision, replacedRevision, revisionState } from '../control/revision-outcome.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
@@ -57,10 +57,17 @@ function recordChange(
   const state = isSame ? revisionState(stack, stored) : undefined
   const policy = policyOf(tx, request)
   if (state !== 'running' && state !== 'succeeded') {
-    const awaited = awaitedServices(tx, changes, state === 'failed' && request.content !== undefined, nowMs)
-    addRevision(tx, name, { ...note, ...policy, client, awaited }, last, nowMs)
+    const isRetry = state === 'failed' && request.content !== undefined
+    const silent = isRetry ? blamedService(stored) : undefined
+    const awaited = [...new Set([...awaitedServices(tx, changes, isRetry, nowMs), ...(silent ? [silent] : [])])]
+    const addressCheck = addressCheckOf(request, last)
+    addRevision(tx, name, { ...note, ...policy, client, awaited, ...(addressCheck && { addressCheck }) }, last, nowMs)
   } else if (state === 'running' && stored?.rollbackTo === undefined && (request.watched || request.onFailure))
-    updateNewest(tx, name, revision => ({ ...revision, ...policy }))
+    updateNewest(tx, name, revision => ({
+      ...revision,
+      ...policy,
+      addressCheck: revision.addressCheck ?? addressCheckOf(request),
+    }))
   // `repeatedAtMs` records that a client has deployed the same content again after an automatic rollback.
   if (!isSame || request.content === undefined || stored.repeatedAtMs !== undefined) return
   if (
@@ -68,6 +75,15 @@ function recordChange(
     stackObjects(tx, name).services.some(each => each.rollout?.isRolledBack)
   )
     updateNewest(tx, name, revision => ({ ...revision, repeatedAtMs: nowMs }))
+}
+
+/** A rollback checks the addresses if the revision that it undoes did. */
+function addressCheckOf(
+  { content, checksAddresses }: ChangeStackRequest,
+  last?: StackRevision,
+): AddressCheck | undefined {
+  if (content === undefined) return last?.addressCheck && { services: last.addressCheck.services, isDue: false }
+  return checksAddresses ? { services: content.services.map(spec => nameOf({ spec })), isDue: false } : undefined
 }
 
 function policyOf(

@@ -19,7 +19,7 @@ export const OUTSIDE_CHANGE = { client: '', cause: 'outside-change', message: NO
 
 /** What the caller knows of a new revision. */
 export type RevisionNote = Pick<StackRevision, 'client' | 'cause' | 'message' | 'file' | 'awaited'> &
-  Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs'>
+  Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs' | 'addressCheck'>
 
 /** Whether all managers support stack objects. An older manager stops when it receives one (D-981). */
 export function areStacksSupported(view: StoreView): boolean {

@@ -3,7 +3,7 @@ import type { Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { HELD_REPLICAS_LABEL, IMAGE_UPDATES, STOPPED_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { isSameRevision, specIn } from '../control/revision-content.ts'
-import { revisionState } from '../control/revision-outcome.ts'
+import { hasFailedBlamelessly, revisionState } from '../control/revision-outcome.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { isAwaited } from './restored-jobs.ts'
 
@@ -61,6 +61,7 @@ function isGood(stack: Stack, revision: StackRevision): boolean {
   if (broken.some(spec => broken.length === revision.services.length || isAwaited(revision, spec))) return false
   // A superseded rollback counts as good, because it restored content that had already run well.
   if (state !== 'failed') return state === 'succeeded' || (state === 'superseded' && revision.rollbackTo !== undefined)
+  if (hasFailedBlamelessly(revision)) return true
   const next = stack.revisions.find(({ number }) => number === revision.number + 1)
   const wasKept =
     next !== undefined && next.rollbackTo === undefined && next.createdAtMs - revision.createdAtMs >= ACCEPTED_MS

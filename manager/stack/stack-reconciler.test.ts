@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { overwrite } from '../store/test-store.ts'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Service, StackRevision, Task } from '../../src/api/generated/objects.ts'
+import type { AddressState, Service, StackRevision, Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { ChangeStackRequest } from '../../src/api/generated/stacks.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
@@ -13,6 +13,7 @@ import { updateService } from '../control/service-commands.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { stackObjects } from '../store/stack-objects.ts'
 import { changeStack } from './change-stack.ts'
+import { updateNewest } from './revisions.ts'
 import { StackReconciler } from './stack-reconciler.ts'
 
 const ROLLS_BACK = { onFailure: {} }
@@ -330,4 +331,81 @@ test('while services keep changing, they are not compared with the revision', as
   const decision = new StackReconciler({ store: world.store, createId: () => '' }).decide(view, 'shop', world.nowMs)
   assert.ok(decision.wakeAtMs)
   assert.equal(list.mock.calls.filter(call => call.arguments[0] === 'service').length, 1)
+})
+
+const CHECKED = { ...ROLLS_BACK, checksAddresses: true }
+const ROUTE = { 'shoal.http': 'shop.test', 'shoal.http.port': '80', 'shoal.http.tls': 'off' }
+
+/** A shop whose service "web" has a route. `observe` stores what AddressObserver would. */
+async function createSite() {
+  const shop = await createShop()
+  await shop.world.store.update(tx => {
+    const spec = make('ClusterSpec', { annotations: { labels: { 'shoal.http.ingress': 'true' } } })
+    tx.update('cluster', { ...(tx.cluster() ?? assert.fail()), spec })
+  })
+  const observe = async (state: AddressState, isFinal = true): Promise<void> => {
+    assert.equal(shop.revisions().at(-1)?.addressCheck?.isDue, true)
+    const addresses = [{ service: 'shop_web', isRoute: true, seen: { state, note: 'the proxy answers 502' } }]
+    const addressCheck = make('AddressCheck', { services: ['shop_web'], isDue: true, report: { addresses, isFinal } })
+    await shop.world.store.update(tx => updateNewest(tx, 'shop', revision => ({ ...revision, addressCheck })))
+    await shop.pass(MINUTE_MS)
+  }
+  const deploy = async (image: string, more: Draft<ChangeStackRequest> = CHECKED, others: Services = {}) =>
+    shop.deploy({ web: spec(image, { annotations: { labels: ROUTE } }), ...others }, more)
+  await deploy('v1')
+  assert.equal(shop.states(), 'running')
+  await observe('answered')
+  return { ...shop, deploy, observe }
+}
+
+test('a revision whose address does not answer fails, and its rollback is checked too', async () => {
+  const site = await createSite()
+  await site.deploy('v2')
+  await site.observe('silent', false)
+  assert.equal(site.states(), 'succeeded running')
+  await site.observe('silent')
+  assert.deepEqual([site.images(), site.states()], ['v1', 'succeeded failed running'])
+  assert.match(site.revisions()[1]?.outcome?.reason ?? '', /^does not answer through the HTTP ingress: the/)
+})
+
+test('without an ingress a revision fails but stays, is a target for rollbacks, and recovers', async () => {
+  const site = await createSite()
+  await site.deploy('v2')
+  await site.observe('unserved')
+  assert.deepEqual([site.images(), site.states()], ['v2', 'succeeded failed'])
+  await site.deploy('bad')
+  await site.observe('unserved')
+  assert.deepEqual([site.images(), site.states()], ['v2', 'succeeded failed failed failed'])
+  await site.observe('answered')
+  assert.equal(site.states(), 'succeeded failed failed failed succeeded')
+})
+
+test('a silent service that the revision has not changed fails it without a rollback', async () => {
+  const site = await createSite()
+  await site.deploy('v1', CHECKED, { worker: 'w1' })
+  await site.observe('silent')
+  assert.deepEqual([site.states(), site.revisions()[1]?.rollbackNote], ['succeeded failed', 'a rollback cannot help'])
+})
+
+test('a silent version is no target for rollbacks, whether it was tried again or replaced meanwhile', async () => {
+  const site = await createSite()
+  for (let run = 0; run < 2; run++) {
+    await site.deploy('v2', { checksAddresses: true })
+    await site.observe('silent')
+  }
+  await site.deploy('v3')
+  await site.observe('silent', false)
+  await site.deploy('bad')
+  assert.deepEqual([site.images(), site.states()], ['v1', 'succeeded failed failed superseded failed running'])
+})
+
+test('a revision waits for no request unless its client asks for that, and it has an address', async () => {
+  const site = await createSite()
+  await site.deploy('v2', ROLLS_BACK)
+  await site.change({
+    ...CHECKED,
+    prune: true,
+    content: { services: [{ ...spec('w'), annotations: { name: 'shop_w' }, replicated: { replicas: 1 } }] },
+  })
+  assert.equal(site.states(), 'succeeded succeeded succeeded')
 })

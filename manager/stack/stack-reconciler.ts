@@ -1,19 +1,27 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { Service, Stack, StackRevision, Task } from '../../src/api/generated/objects.ts'
+import type { AddressCheck, Service, Stack, StackRevision, Task } from '../../src/api/generated/objects.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import { endedRevision, judgeRevision, revisionState, withUpdatedUnproven } from '../control/revision-outcome.ts'
+import {
+  endedRevision,
+  hasFailedBlamelessly,
+  judgeRevision,
+  revisionState,
+  withUpdatedUnproven,
+} from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
 import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { changeStack } from './change-stack.ts'
+import { hasAddresses, servicesNamed } from './list-addresses.ts'
 import { removeStack } from './remove-stack.ts'
 import {
   addRevision,
@@ -46,6 +54,7 @@ interface Deps {
 export class StackReconciler implements Reconciler {
   readonly name = 'stacks'
   readonly #deps: Deps
+  readonly #routes = new ServiceRoutes()
 
   constructor(deps: Deps) {
     this.#deps = deps
@@ -101,15 +110,27 @@ export class StackReconciler implements Reconciler {
     if (revisionState(stack, last) !== 'running')
       return last.onFailure && this.#applyFailurePolicy(view, stack, last, nowMs)
     const verdict = judgeRevision(view, stack.id, last)
+    const check = verdict.state === 'succeeded' ? this.#openAddressCheck(view, stack.id, last) : undefined
+    // AddressObserver takes it from here, and stores a report.
+    if (check !== undefined)
+      return check.isDue ? NOTHING : withNewest(stack, { ...last, addressCheck: { ...check, isDue: true } })
     if (verdict.state !== 'running') return withNewest(stack, endedRevision(view, last, verdict, nowMs))
     // Record no outside change, such as scaling, during a deployment: a new revision would cancel its rollback.
     return revisionCause(last) === 'outside-change' && last.onFailure === undefined ? undefined : NOTHING
+  }
+
+  /** The revision's check, if it has addresses to check and no final report. */
+  #openAddressCheck(view: StoreView, name: string, { addressCheck }: StackRevision): AddressCheck | undefined {
+    if (addressCheck === undefined || addressCheck.report?.isFinal === true) return undefined
+    const services = servicesNamed(view, name, addressCheck.services)
+    return services.some(each => hasAddresses(view, each, this.#routes)) ? addressCheck : undefined
   }
 
   /** Carries out the failure policy of a failed revision, or notes why not. */
   #applyFailurePolicy(view: StoreView, stack: Stack, failed: StackRevision, nowMs: number): Decision {
     const { onFailure: { removesNewStack = false, deployerStacks = [] } = {}, ...withoutPolicy } = failed
     const giveUp = (rollbackNote?: string): Decision => withNewest(stack, { ...withoutPolicy, rollbackNote })
+    if (hasFailedBlamelessly(failed)) return giveUp('a rollback cannot help')
     const removes = removesNewStack && failed.number === 1
     if (!removes && rollbackTarget(stack) === undefined) return giveUp()
     // `docker stack rm` removes one service after another, and a rollback would bring them back.
@@ -175,7 +196,8 @@ function recovery(view: StoreView, stack: Stack, last: StackRevision, nowMs: num
   if (!mayRecover(last) || !areStacksSupported(view)) return undefined
   if (judgeRevision(view, name, last).state !== 'succeeded' || !isSameRevision(last, contentInUse(view, name)))
     return undefined
-  const note = { ...OUTSIDE_CHANGE, file: last.file, commit: last.commit, awaited: last.awaited }
+  const { file, commit, awaited, addressCheck } = last
+  const note = { ...OUTSIDE_CHANGE, file, commit, awaited, ...(addressCheck && { addressCheck }) }
   return { writes: [], change: tx => addRevision(tx, name, note, last, nowMs) }
 }
 

@@ -29,6 +29,8 @@ export interface CliContext {
   readonly connection?: ConnectionOptions
   /** The user's template makes the output, which may be data for a script, or have colours. */
   readonly isVerbatim?: boolean
+  /** Lines to show below any progress, about what it waits for. */
+  readonly progressNotes?: () => readonly string[]
   /** Aborted by ctrl-C. */
   readonly signal: AbortSignal
   /** Sets the exit status of the process. */

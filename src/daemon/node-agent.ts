@@ -61,6 +61,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     execRoot: parts.config().execRoot,
     hasIngress: () => ingress.isLoaded(),
     siteReport: () => ingress.siteReport(),
+    probeAddresses: (survey, signal) => ingress.probeAddresses(survey, signal),
   })
   const agent: Agent = new Agent({
     ...{ nodeId, executor, nodeReporter, kv, dialer, tlsInfo, clock, random, logger },

@@ -6,7 +6,8 @@ import type { TaskImages, TaskImagesOptions } from '../../agent/exec/pull-image.
 import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import type { NodePort } from '../../agent/node-port/node-port.ts'
-import type { DiskPressure } from '../api/generated/objects.ts'
+import type { AddressSurvey } from '../api/generated/addresses.ts'
+import type { DiskPressure, Observation } from '../api/generated/objects.ts'
 import type { DeletedData, DiskUsage, SiteReport } from '../api/generated/troubles.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
@@ -131,6 +132,8 @@ export interface AgentIngress extends AsyncDisposable {
   /** The state of the ingress, for the node's description. */
   describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }
   siteReport(): SiteReport | undefined
+  /** Sends requests through this node's proxy and published ports. @returns one observation for each probe */
+  probeAddresses(survey: AddressSurvey, signal: AbortSignal): Promise<readonly Observation[]>
   /**
    * Makes the health endpoint fail, and waits for external load balancers to notice, if there are any and they have
    * another node to send traffic to.

@@ -68,6 +68,8 @@ export interface StackDeployRequest extends StackRequest {
   readonly PlanID?: string
   /** The client watches the rollout and reports to /rollout. Other clients wait meanwhile. */
   readonly Watched?: boolean
+  /** The revision succeeds only if the routes and published ports of these services answer. */
+  readonly CheckAddresses?: boolean
   /** What the leader does if the revision fails. `rollback-or-remove` removes the stack if its first revision fails. */
   readonly OnFailure?: 'rollback' | 'rollback-or-remove'
 }

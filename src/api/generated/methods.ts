@@ -19,6 +19,12 @@ import type {
   WatchVolumesResponse,
 } from './volumes.ts'
 import type {
+  AnswerAddressSurveyRequest,
+  AnswerAddressSurveyResponse,
+  ObserveAddressesRequest,
+  ObserveAddressesResponse,
+} from './addresses.ts'
+import type {
   AnswerPortSurveyRequest,
   AnswerPortSurveyResponse,
   CheckPortsRequest,
@@ -631,6 +637,12 @@ export const DISPATCHER_RPC = {
     'AnswerPortSurveyRequest',
     'AnswerPortSurveyResponse',
   ),
+  answerAddressSurvey: rpcMethod<AnswerAddressSurveyRequest, AnswerAddressSurveyResponse>(
+    'shoal.v1.Dispatcher/AnswerAddressSurvey',
+    'unary',
+    'AnswerAddressSurveyRequest',
+    'AnswerAddressSurveyResponse',
+  ),
   heartbeats: rpcMethod<HeartbeatRequest, HeartbeatResponse>(
     'shoal.v1.Dispatcher/Heartbeats',
     'bidi',
@@ -990,6 +1002,12 @@ export const STACKS_RPC = {
     'unary',
     'ReportRolloutRequest',
     'ReportRolloutResponse',
+  ),
+  observeAddresses: rpcMethod<ObserveAddressesRequest, ObserveAddressesResponse>(
+    'shoal.v1.Stacks/ObserveAddresses',
+    'unary',
+    'ObserveAddressesRequest',
+    'ObserveAddressesResponse',
   ),
   remove: rpcMethod<RemoveStackRequest, RemoveStackResponse>(
     'shoal.v1.Stacks/Remove',

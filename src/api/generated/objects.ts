@@ -671,6 +671,47 @@ export interface StackRevision {
   readonly inputs?: SyncInputs
   /** read it with revisionCause(), since versions before 0.4.0 do not record it */
   readonly cause?: RevisionCause
+  /** absent: its outcome does not depend on its addresses */
+  readonly addressCheck?: AddressCheck
+}
+
+/**
+ * answered: by the application. guarded: by the proxy, as a label tells it to. plain: by the application, but over HTTP
+ * for lack of a certificate. unserved: no proxy runs.
+ */
+export type AddressState = 'unchecked' | 'answered' | 'guarded' | 'plain' | 'silent' | 'unserved'
+
+/** What a request along an address has shown. note: why the application has not answered. */
+export interface Observation {
+  readonly state: AddressState
+  readonly note: string
+}
+
+/** service: its name. key: the routeKey() of a route, or a published port as "8080/tcp". */
+export interface ObservedAddress {
+  readonly service: string
+  readonly key: string
+  readonly isRoute: boolean
+  readonly seen?: Observation
+}
+
+export interface ProxyFault {
+  readonly hostname: string
+  readonly problem: string
+}
+
+/** is_final: otherwise the requests are repeated, since the result may soon change. */
+export interface AddressReport {
+  readonly addresses: readonly ObservedAddress[]
+  readonly proxyFaults: readonly ProxyFault[]
+  readonly isFinal: boolean
+}
+
+/** services: the names of those whose addresses must answer. is_due: the rollouts have succeeded. */
+export interface AddressCheck {
+  readonly services: readonly string[]
+  readonly isDue: boolean
+  readonly report?: AddressReport
 }
 
 export type RevisionCause = 'deployment' | 'manual-rollback' | 'automatic-rollback' | 'outside-change'

@@ -197,6 +197,145 @@ export const SCHEMA = {
         }
        }
       },
+      "RouteProbe": {
+       "fields": {
+        "serviceId": {
+         "type": "string",
+         "id": 1
+        },
+        "key": {
+         "type": "string",
+         "id": 2
+        },
+        "port": {
+         "type": "uint32",
+         "id": 3
+        },
+        "protocol": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "PortProbe": {
+       "fields": {
+        "port": {
+         "type": "uint32",
+         "id": 1
+        },
+        "hostIps": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "isOfHost": {
+         "type": "bool",
+         "id": 3
+        }
+       }
+      },
+      "AddressProbe": {
+       "fields": {
+        "route": {
+         "type": "RouteProbe",
+         "id": 1
+        },
+        "port": {
+         "type": "PortProbe",
+         "id": 2
+        }
+       }
+      },
+      "AddressSurvey": {
+       "fields": {
+        "id": {
+         "type": "uint64",
+         "id": 1
+        },
+        "probes": {
+         "rule": "repeated",
+         "type": "AddressProbe",
+         "id": 2
+        },
+        "nodeAddress": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "AnswerAddressSurveyRequest": {
+       "fields": {
+        "sessionId": {
+         "type": "string",
+         "id": 1
+        },
+        "id": {
+         "type": "uint64",
+         "id": 2
+        },
+        "observations": {
+         "rule": "repeated",
+         "type": "Observation",
+         "id": 3
+        }
+       }
+      },
+      "AnswerAddressSurveyResponse": {
+       "fields": {}
+      },
+      "ObserveAddressesRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "revision": {
+         "type": "uint64",
+         "id": 2
+        },
+        "services": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "NodeAbsence": {
+       "values": {
+        "down": 0,
+        "disconnected": 1,
+        "restarting": 2
+       }
+      },
+      "AbsentNode": {
+       "fields": {
+        "hostname": {
+         "type": "string",
+         "id": 1
+        },
+        "absence": {
+         "type": "NodeAbsence",
+         "id": 2
+        },
+        "hasOldVersion": {
+         "type": "bool",
+         "id": 3
+        }
+       }
+      },
+      "ObserveAddressesResponse": {
+       "fields": {
+        "report": {
+         "type": "AddressReport",
+         "id": 1
+        },
+        "absentNodes": {
+         "rule": "repeated",
+         "type": "AbsentNode",
+         "id": 2
+        }
+       }
+      },
       "AlertChannel": {
        "fields": {
         "kind": {
@@ -4789,6 +4928,10 @@ export const SCHEMA = {
         "portSurvey": {
          "type": "PortSurvey",
          "id": 7
+        },
+        "addressSurvey": {
+         "type": "AddressSurvey",
+         "id": 8
         }
        }
       },
@@ -9247,6 +9390,99 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "addressCheck": {
+         "type": "AddressCheck",
+         "id": 24
+        }
+       }
+      },
+      "AddressState": {
+       "values": {
+        "unchecked": 0,
+        "answered": 1,
+        "guarded": 2,
+        "plain": 3,
+        "silent": 4,
+        "unserved": 5
+       }
+      },
+      "Observation": {
+       "fields": {
+        "state": {
+         "type": "AddressState",
+         "id": 1
+        },
+        "note": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "ObservedAddress": {
+       "fields": {
+        "service": {
+         "type": "string",
+         "id": 1
+        },
+        "key": {
+         "type": "string",
+         "id": 2
+        },
+        "isRoute": {
+         "type": "bool",
+         "id": 3
+        },
+        "seen": {
+         "type": "Observation",
+         "id": 4
+        }
+       }
+      },
+      "ProxyFault": {
+       "fields": {
+        "hostname": {
+         "type": "string",
+         "id": 1
+        },
+        "problem": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "AddressReport": {
+       "fields": {
+        "addresses": {
+         "rule": "repeated",
+         "type": "ObservedAddress",
+         "id": 1
+        },
+        "proxyFaults": {
+         "rule": "repeated",
+         "type": "ProxyFault",
+         "id": 2
+        },
+        "isFinal": {
+         "type": "bool",
+         "id": 3
+        }
+       }
+      },
+      "AddressCheck": {
+       "fields": {
+        "services": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "isDue": {
+         "type": "bool",
+         "id": 2
+        },
+        "report": {
+         "type": "AddressReport",
+         "id": 3
         }
        }
       },
@@ -12834,6 +13070,11 @@ export const SCHEMA = {
           "afterFailure"
          ]
         },
+        "_checksAddresses": {
+         "oneof": [
+          "checksAddresses"
+         ]
+        },
         "_watched": {
          "oneof": [
           "watched"
@@ -12879,6 +13120,13 @@ export const SCHEMA = {
         "onFailure": {
          "type": "FailurePolicy",
          "id": 9
+        },
+        "checksAddresses": {
+         "type": "bool",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "watched": {
          "type": "bool",

@@ -38,6 +38,8 @@ export interface ChangeStackRequest {
   readonly afterFailure?: boolean
   /** absent: a failed deployment stays as it is */
   readonly onFailure?: FailurePolicy
+  /** the revision succeeds only if the addresses of its services answer */
+  readonly checksAddresses?: boolean
   /** the client follows the rollout, and reports on it */
   readonly watched?: boolean
   readonly deployer?: Deployer

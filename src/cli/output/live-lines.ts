@@ -3,18 +3,19 @@ import type { CliContext } from '../cli-context.ts'
 
 /** Progress lines: rewritten in place on a terminal, elsewhere printed at each change. */
 export class LiveLines {
-  readonly #context: Pick<CliContext, 'stdout'>
+  readonly #context: Pick<CliContext, 'stdout' | 'progressNotes'>
   readonly #quiet: boolean
   #shown: readonly string[] = []
 
-  constructor(context: Pick<CliContext, 'stdout'>, quiet: boolean) {
+  constructor(context: Pick<CliContext, 'stdout' | 'progressNotes'>, quiet: boolean) {
     this.#context = context
     this.#quiet = quiet
   }
 
-  show(given: readonly string[]): void {
+  show(progress: readonly string[]): void {
     if (this.#quiet) return
-    const { stdout } = this.#context
+    const { stdout, progressNotes } = this.#context
+    const given = [...progress, ...(progressNotes?.() ?? [])]
     // Lines that have scrolled off the screen cannot be rewritten.
     const height = stdout.isTTY === true ? Math.max(2, (stdout.rows || 24) - 1) : Infinity
     const fitting =

@@ -5,6 +5,7 @@ import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { connectionLost, reconnecting } from '../up/connection.ts'
+import { withAddressCause, type AddressFailure } from './read-addresses.ts'
 import { CLIENT_HEADERS, readOutcome, readRevisions, type Revision } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
 import { StartFailure } from './start-failure.ts'
@@ -23,10 +24,10 @@ export type StackDeployment = Deployment & { readonly stack: string; readonly re
 
 /** A failed deployment, after any rollback. Its cause has been printed. */
 export class DeploymentFailed extends ShoalError {
-  readonly failure: StartFailure
+  readonly failure: StartFailure | AddressFailure
   readonly rolledBackTo: number | undefined
 
-  constructor(stack: string, failure: StartFailure, { text, rolledBackTo }: RollbackOutcome) {
+  constructor(stack: string, failure: StartFailure | AddressFailure, { text, rolledBackTo }: RollbackOutcome) {
     super('failed-precondition', 'stack-failed', `The deployment of ${stack} ${text}`, { cause: failure })
     this.failure = failure
     this.rolledBackTo = rolledBackTo
@@ -49,9 +50,10 @@ export async function awaitDeployment(
   } catch (error) {
     if (hasRemoteCode(error, 'not-signed-in')) throw connectionLost(error)
     if (!(error instanceof StartFailure)) throw error
-    printError(context, error.message)
+    const failure = await reconnecting(context, async () => withAddressCause(context, deployment, error))
+    printError(context, failure.message)
     const rollbackOutcome = await reconnecting(context, async () => awaitRollbackOutcome(context, deployment, options))
-    throw new DeploymentFailed(deployment.stack, error, rollbackOutcome)
+    throw new DeploymentFailed(deployment.stack, failure, rollbackOutcome)
   }
 }
 
@@ -125,7 +127,8 @@ async function awaitRollback(
     await watchStack(context, stack, { services: [], before, revision, awaitsRevisionOnly: true }, options)
   } catch (error) {
     if (!(error instanceof StartFailure) && !hasCode(error, 'stack-changed')) throw error
-    return { text: `has failed, and the rollback to revision ${target} did not finish: ${messageOf(error)}` }
+    const cause = error instanceof StartFailure ? await withAddressCause(context, { stack, revision }, error) : error
+    return { text: `has failed, and the rollback to revision ${target} did not finish: ${messageOf(cause)}` }
   }
   return { text: `has failed, and was rolled back to revision ${target}.`, rolledBackTo: target }
 }

@@ -11,8 +11,10 @@ import { encodeCredentials } from '../registry/credential-store.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
 import { checkServicePorts, confirmPorts } from '../swarm/confirm-ports.ts'
 import { awaitDeployment, type AwaitOptions } from './await-deployment.ts'
+import { withAddressCause } from './read-addresses.ts'
 import { CLIENT_HEADERS } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
+import { StartFailure } from './start-failure.ts'
 import { watchStack } from './watch-stack.ts'
 
 export interface DeployOptions {
@@ -75,11 +77,12 @@ export async function sendRequest(
   name: string,
   request: StackRequest,
   options: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'> &
-    Pick<AwaitOptions, 'onFailure'> & { readonly isWatched?: true },
+    Pick<AwaitOptions, 'onFailure'> & { readonly isWatched?: true; readonly checksAddresses?: true },
 ): Promise<StackDeployed> {
   const body = {
     ...(await deployBody(context, request, options)),
     Watched: options.isWatched,
+    CheckAddresses: options.checksAddresses,
     OnFailure: options.onFailure,
   }
   return context.api().json('POST', stackPath(name, 'deploy'), { body, headers: CLIENT_HEADERS })
@@ -109,8 +112,11 @@ export async function rollbackStack(
   const deployed = (await context.api().json('POST', stackPath(name, 'rollback'), request)) as StackDeployed
   printChanges(context, deployed)
   if (revision === undefined) await printRollbackTarget(context, deployed)
-  if (options.wait)
-    await watchStack(context, name, { services: serviceNames(deployed), before, revision: deployed.Revision }, options)
+  if (!options.wait) return
+  const deployment = { stack: name, revision: deployed.Revision, services: serviceNames(deployed), before }
+  await watchStack(context, name, deployment, options).catch(async (error: unknown) => {
+    throw error instanceof StartFailure ? await withAddressCause(context, deployment, error) : error
+  })
 }
 
 /** Prints which revision the managers chose to roll back to. The new revision's message names it. */

@@ -1,7 +1,9 @@
 /** How deployed services are reached: `--host`, the HTTP ingress, certificates and the printed URLs. */
 import type { IngressStatus, IngressRoute } from '../../features/ingress/model.ts'
 import type { EndpointPortConfig, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { portKey } from '../../api/swarm/address-report.ts'
 import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
+import { routeKey } from '../../api/swarm/http/route-conflicts.ts'
 import { HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -18,7 +20,6 @@ import { badUsage } from '../command/parse.ts'
 import { checkPorts, confirmPorts } from '../swarm/confirm-ports.ts'
 import { authorityLabels } from '../swarm/http-settings.ts'
 import { readSwarm, updateSwarm } from '../swarm/swarm-api.ts'
-import type { ClosedPorts } from './await-addresses.ts'
 
 const NO_HOST = 'none'
 const HOST_FLAG = /^(?:([^=]+)=)?(?:https?:\/\/)?([^=:/@\s]+)(?::(\d{1,5}))?\/?$/i
@@ -210,23 +211,28 @@ function isCertificatePending(state: IngressRoute['State'], { Authority }: Ingre
   return state === 'ordering' || (state === 'no certificate' && Authority !== '')
 }
 
+/** What was seen along an address of a service, for the brackets behind it; undefined if there is nothing to say. */
+export type ObservedText = (service: string, key: string) => string | undefined
+
 /** Prints the URLs and published ports of the services, and a hint if a host name is not served yet. */
 export function printAddresses(
   context: CliContext,
   services: readonly Service[],
   ingress: IngressStatus,
   host: string,
-  { closed, isServed }: { readonly closed: ReadonlyMap<string, ClosedPorts>; readonly isServed: boolean },
+  { observed, isServed }: { readonly observed: ObservedText; readonly isServed: boolean },
 ): void {
   const rows = services.flatMap(service => {
     const name = service.Spec?.Name ?? ''
     const routes = ingress.Routes.filter(({ Service }) => Service === name)
-    const mark = (port = 0): string => (closed.get(name)?.ports.includes(port) ? ' (does not answer)' : '')
     const texts = [
-      ...routes.map(route => routeText(route, isServed) + mark(route.Port)),
+      ...routes.map(route => routeText(route, observed(name, keyOf(route)), isServed)),
       ...(service.Endpoint?.Ports ?? [])
         .filter(({ PublishedPort }) => PublishedPort)
-        .map(port => portText(port, service, host) + ((port.Protocol ?? 'tcp') === 'tcp' ? mark(port.TargetPort) : '')),
+        .map(port => {
+          const seen = observed(name, portKey(port.PublishedPort ?? 0, port.Protocol ?? 'tcp'))
+          return withRemarks(portText(port, service, host), [seen])
+        }),
     ]
     return [...new Set(texts)].map(text => [name, text] as const)
   })
@@ -249,10 +255,19 @@ export function hostOf(endpoint: Endpoint, nodeAddress: string): string {
   return host.includes(':') ? `[${host}]` : host
 }
 
-function routeText({ Host, Path, TLS, State }: IngressRoute, isServed: boolean): string {
+export function keyOf({ Host, Path, IsExact }: IngressRoute): string {
+  return routeKey({ host: Host, path: Path, exact: IsExact })
+}
+
+function routeText({ Host, Path, TLS, State }: IngressRoute, seen: string | undefined, isServed: boolean): string {
+  const state = State === 'off' ? 'not served yet' : State
   const url = `${TLS === 'off' ? 'http' : 'https'}://${Host}${Path}`
-  if (!isServed) return `${url} (not served)`
-  return State === 'ready' ? url : `${url} (${State === 'off' ? 'not served yet' : State})`
+  return withRemarks(url, [State === 'ready' || !isServed ? undefined : state, seen])
+}
+
+function withRemarks(address: string, remarks: readonly (string | undefined)[]): string {
+  const text = remarks.filter(each => each !== undefined).join('; ')
+  return text === '' ? address : `${address} (${text})`
 }
 
 function portText(

@@ -26,6 +26,7 @@ import {
 } from './check-plan.ts'
 import { changedContext, reconnecting } from './connection.ts'
 import { dataLines, volumesToFill, fillVolumes, withoutFilledVolumeNotes } from './fill-volumes.ts'
+import { namingWaits } from './observations.ts'
 import { formatPlan } from './show-plan.ts'
 import {
   planWhenIdle,
@@ -69,6 +70,8 @@ export interface Outcome extends WatchResult {
   /** The names of the services that the files no longer have, and that were not removed. */
   readonly orphans: readonly string[]
   readonly revision: number
+  /** The revision was waited for, so what is stored for it is news. */
+  readonly isWatched?: boolean
 }
 interface DeployResult extends PlanAndState {
   /** The rollout to watch; absent if nothing was deployed and no earlier rollout is unfinished. */
@@ -106,7 +109,7 @@ export async function rollOut(
     const watched = await watchRollout(context, rollout, options).catch((error: unknown) => {
       throw withRestoreHint(error, stack, backupId)
     })
-    return { ...outcome, ...watched }
+    return { ...outcome, ...watched, isWatched: rollout.isRestart !== true }
   }
   // Do not wait for orphans: services that are no longer in the file.
   const deployment = { services: serviceNames(request), before: state.services, isPartial: true }
@@ -224,7 +227,7 @@ function serviceNames({ Services }: StackRequest): readonly string[] {
 }
 
 function watchOptions({ wait, rollback }: RollOutOptions) {
-  return { isWatched: wait || undefined, onFailure: rollback ? 'rollback' : undefined } as const
+  return { isWatched: wait || undefined, onFailure: rollback ? 'rollback' : undefined, checksAddresses: true } as const
 }
 
 /** Waits for the outcome of a revision. Holds a lease meanwhile, so that other clients wait with their deployments. */
@@ -246,7 +249,8 @@ async function watchRollout(
   void poll(async () => report('watching'), renewal).catch(() => undefined)
   let watched: WatchResult | undefined
   try {
-    return (watched = await withWaitTimeout(context, options, timed =>
+    const naming = namingWaits(context, rollout, { quiet: options.quiet, signal: ended.signal })
+    return (watched = await withWaitTimeout(naming, options, timed =>
       awaitDeployment(timed, rollout, { ...options, ...watchOptions(options) }),
     ))
   } finally {

@@ -8,6 +8,7 @@ import { after, test } from 'node:test'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
+import type { StackAddresses } from '../../features/ingress/model.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
 import type { Revision } from '../stack/read-revisions.ts'
 import { mayHaveUnknownCluster, onlyCluster } from './connection.ts'
@@ -151,6 +152,23 @@ test("others' deployments and updates overtake a command; scaling and a rollback
 const IDLE = { paused: [], isIdle: true, services: ['web'] }
 const textFor = (service: Service, hasWaited = false, servers: readonly string[] = []): string =>
   stateText(IDLE, [{ Spec: { Name: 'web' }, ...service }], { hasWaited, servers }).text
+
+test('a stack is not simply up if an address is silent, none was checked, or a node has the old version', () => {
+  const textOf = (seen: StackAddresses | undefined) =>
+    stateText(IDLE, [{ Spec: { Name: 'web' } }], { hasWaited: true, servers: ['web'], seen, isObserved: true })
+  const address = { Service: 'web', Key: '80/tcp', State: 'answered', Note: '' } as const
+  const Report = { Addresses: [address], IsFinal: true, ProxyFaults: [] }
+  assert.deepEqual(textOf({ Report, AbsentNodes: [] }), { text: 'is up to date' })
+  assert.deepEqual(textOf(undefined), { text: 'is deployed, but no address was checked' })
+  assert.deepEqual(textOf({ Report, AbsentNodes: [{ Hostname: 'h3', State: 'down', HasOldVersion: true }] }), {
+    text: 'is deployed, but h3 (down) may still run the old version',
+  })
+  const Fault = { Service: 'web', Reason: 'does not answer' }
+  assert.deepEqual(textOf({ Report: { ...Report, Fault }, AbsentNodes: [] }), {
+    text: 'is deployed, but web does not answer',
+    isDown: true,
+  })
+})
 
 test('an unchanged stack is up to date only if no update is open and its services run', () => {
   const short = { ServiceStatus: { RunningTasks: 0, DesiredTasks: 1 } }

@@ -14,7 +14,7 @@ import type { StackModel } from '../../compose/model.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
 import { readFollowWarning } from '../../features/follow/cli/follow-api.ts'
-import type { IngressStatus } from '../../features/ingress/model.ts'
+import { faultText, type IngressStatus, type StackAddresses } from '../../features/ingress/model.ts'
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
 import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
 import { readRemovedServices } from '../../features/removed-services/cli.ts'
@@ -33,10 +33,9 @@ import {
   withPauseAfter,
 } from '../stack/load-for-command.ts'
 import { readProject, withImageNames } from '../stack/project.ts'
+import { proxyWarnings, readAddresses } from '../stack/read-addresses.ts'
 import { requireStackApi, stackServices } from '../stack/stack-services.ts'
 import { authorityLabels, HTTP_FLAGS } from '../swarm/http-settings.ts'
-import { awaitAddresses } from './await-addresses.ts'
-import { awaitProxies, type ProxyFindings } from './await-proxies.ts'
 import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './check-plan.ts'
 import { COMPOSE_FLAGS, IGNORED_OUTPUT_FLAG, TIMEOUT_FLAG } from './compose-flags.ts'
 import { unsupportedWarnings } from './compose-settings.ts'
@@ -51,6 +50,7 @@ import {
   withoutRoutes,
 } from './ingress.ts'
 import { makeRequest, readDeployedConstraints } from './make-request.ts'
+import { observedText, observeNow, observeOverHttps, reservations } from './observations.ts'
 import { PulledServices } from './pulled-services.ts'
 import { rollOut, type Outcome } from './roll-out.ts'
 import { servicesToDeploy, selectServices, withFlags } from './select-services.ts'
@@ -442,7 +442,7 @@ async function printOutcome(
   flags: UpFlags,
 ): Promise<void> {
   const { context, endpoint, implicitContext: unselected } = cluster
-  const { services, ingress, proxies } = await reconnecting(context, async () =>
+  const { services, ingress, seen, isObserved } = await reconnecting(context, async () =>
     readResult(context, stack, outcome, start, flags),
   )
   const isNewOrChanged = ({ ID, Version }: Service): boolean =>
@@ -453,39 +453,53 @@ async function printOutcome(
     ...ingress.Routes.map(route => route.Service),
     ...services.flatMap(({ Spec }) => (Spec?.EndpointSpec?.Ports?.length ? (Spec.Name ?? '') : [])),
   ]
-  const deployed = services.filter(({ Spec }) => !flags.detach && outcome.services.includes(Spec?.Name ?? ''))
-  const closed = await reconnecting(context, async () => awaitAddresses(context, deployed, ingress))
-  const faults = [...closed.values(), proxies].flatMap(found => found?.fault ?? [])
-  const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers, faults })
+  const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers, seen, isObserved })
   print(context, `${stack} ${text} (revision ${outcome.revision})`)
   if (isDown && !flags.detach) context.setExitCode(1)
   printAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''), {
-    closed,
-    isServed: proxies?.fault === undefined,
+    observed: (service, key) =>
+      isObserved && outcome.services.includes(service) ? observedText(seen, service, key) : undefined,
+    isServed: seen?.Report?.Fault?.Service !== '',
   })
-  for (const warning of proxies?.warnings ?? []) printError(context, warning)
+  for (const warning of proxyWarnings(seen?.Report)) printError(context, warning)
   // `up` picked this Docker context without the user selecting it, so other commands would not use it.
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }
 
-/** The services and the ingress after a deployment. Waits for the proxies and certificates of their host names. */
+interface Result extends Pick<ClusterState, 'services' | 'ingress'> {
+  /** Whether the cluster was asked what it has observed. */
+  readonly isObserved: boolean
+  /** Its answer; undefined if the managers are too old. */
+  readonly seen?: StackAddresses | undefined
+}
+
+/** The stack after a deployment, and what was seen along its addresses. Waits for its certificates. */
 async function readResult(
   context: CliContext,
   stack: string,
   outcome: Outcome,
   start: ClusterState,
   flags: UpFlags,
-): Promise<Pick<ClusterState, 'services' | 'ingress'> & { readonly proxies?: ProxyFindings }> {
-  const isUnchanged = outcome.isIdle && flags['acme-directory'] === undefined && start.services.every(isSteady)
-  const [services, ingress] = isUnchanged
-    ? [start.services, start.ingress]
-    : await Promise.all([stackServices(context, stack), readIngress(context)])
-  const hasRoutes = ingress.IsOn && ingress.Routes.some(({ Service }) => outcome.services.includes(Service))
-  if (!hasRoutes || (flags.detach && !outcome.isIdle)) return { services, ingress }
-  const proxies = await awaitProxies(context)
-  if (isUnchanged || flags.detach || proxies.fault !== undefined) return { services, ingress, proxies }
-  return { services, ingress: await awaitCertificates(context, outcome.services), proxies }
+): Promise<Result> {
+  const { services: names, revision, isWatched, isIdle, paused } = outcome
+  const isUnchanged = isIdle && flags['acme-directory'] === undefined && start.services.every(isSteady)
+  const [services, ingress, stored] = await Promise.all([
+    isUnchanged ? start.services : stackServices(context, stack),
+    isUnchanged ? start.ingress : readIngress(context),
+    isWatched && revision > 0 ? readAddresses(context, stack, { Revision: revision, Services: names }) : undefined,
+  ])
+  const hasRoutes = ingress.Routes.some(({ Service }) => names.includes(Service))
+  const hasPorts = services.some(({ Spec, Endpoint }) => names.includes(Spec?.Name ?? '') && Endpoint?.Ports?.length)
+  if ((!hasRoutes && !hasPorts) || (flags.detach && !isIdle))
+    return { services, ingress, seen: stored, isObserved: false }
+
+  const isPatient = !flags.detach && paused.length === 0
+  const seen = stored?.Report?.IsFinal ? stored : await observeNow(context, stack, names, { isPatient })
+  const result = { services, ingress, seen, isObserved: true }
+  if (!hasRoutes || !ingress.IsOn || isUnchanged || flags.detach || seen?.Report?.Fault !== undefined) return result
+  const certified = await awaitCertificates(context, names)
+  return { ...result, ingress: certified, seen: await observeOverHttps(context, stack, names, seen, certified) }
 }
 
 /** Whether a service has all its tasks and no open update, so that its status need not be fetched again. */
@@ -496,7 +510,6 @@ function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): bool
 /**
  * The status in the final line of `shoal up`, such as "is up to date", printed after the stack's name.
  * @param servers names of the services that have an address, and so are not meant to exit
- * @param faults why addresses do not answer
  */
 export function stateText(
   outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services'>,
@@ -504,8 +517,12 @@ export function stateText(
   {
     hasWaited,
     servers,
-    faults = [],
-  }: { readonly hasWaited: boolean; readonly servers: readonly string[]; readonly faults?: readonly string[] },
+    seen,
+    isObserved,
+  }: Partial<Pick<Result, 'seen' | 'isObserved'>> & {
+    readonly hasWaited: boolean
+    readonly servers: readonly string[]
+  },
 ): { readonly text: string; readonly isDown?: true } {
   if (!hasWaited && !outcome.isIdle) return { text: 'is being deployed' }
   const services = all.filter(({ Spec }) => outcome.services.includes(Spec?.Name ?? ''))
@@ -521,7 +538,10 @@ export function stateText(
     const isOneShot = isJob || (mayExit && !servers.includes(Spec?.Name ?? ''))
     return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : []
   })
-  if (replicaShortfalls.length + faults.length > 0)
-    return { text: `is deployed, but ${[...replicaShortfalls, ...faults].join(', ')}`, isDown: true }
+  const faults = [...replicaShortfalls, ...(seen?.Report?.Fault ? [faultText(seen.Report.Fault)] : [])]
+  if (faults.length > 0) return { text: `is deployed, but ${faults.join(', ')}`, isDown: true }
+  const isUnchecked = isObserved === true && (seen?.Report?.Addresses ?? []).every(({ State }) => State === 'unchecked')
+  const doubts = [...(isUnchecked ? ['no address was checked'] : []), ...reservations(seen)]
+  if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }

@@ -14,6 +14,7 @@ export interface NodeReporterDeps {
   readonly networks: Pick<Networks, 'hiddenPrograms' | 'portConflicts'>
   readonly execRoot: string
   readonly hasIngress: () => boolean
+  readonly probeAddresses: NodeReporter['probeAddresses']
   readonly siteReport: () => NodeReport['sites']
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
@@ -58,6 +59,7 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       }
     },
     watch: services => window.watch(services),
+    probeAddresses: deps.probeAddresses,
     portConflicts: async ports => networks.portConflicts?.(ports).catch(unknown),
     [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),
   }

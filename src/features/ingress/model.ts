@@ -11,17 +11,6 @@ export interface IngressStatus {
   readonly Certificates: readonly CertificateStatusJson[]
   readonly Nodes: readonly IngressNode[]
   readonly Problems: readonly IngressProblem[]
-  /** Only with `proxies=1`: one for each ingress node that is ready. */
-  readonly Proxies?: readonly ProxyReport[]
-}
-
-/** What a node says about its proxy. */
-export interface ProxyReport {
-  readonly Hostname: string
-  /** `unconfirmed`: the node has reported no failure, but has not loaded the routes, or does not answer. */
-  readonly State: 'serving' | 'failed' | 'unconfirmed'
-  /** Why it is not serving. */
-  readonly Problem: string
 }
 
 export interface IngressRoute {
@@ -236,17 +225,55 @@ export function trafficKey({ Host, Path, IsExact }: Pick<RouteTraffic, 'Host' | 
   return `${IsExact ? '=' : ''}${Host}${Path}`
 }
 
-/** The TCP sockets that a task of a service listens on, and how long it has been running. Empty: not known. */
-export interface ServiceListeners {
-  readonly Sockets?: readonly { readonly Address: string; readonly Port: number }[]
-  readonly RunningMs?: number
+/** Shoal extension: body of POST /shoal/stacks/{name}/addresses. */
+export interface StackAddressesRequest {
+  /** The names of the stack's services to report on. */
+  readonly Services: readonly string[]
+  /** Return what was observed for this revision. Absent: nodes send requests now. */
+  readonly Revision?: number
+}
+
+export interface StackAddresses {
+  /** Absent if nothing was observed for the revision. */
+  readonly Report?: AddressReportJson | undefined
+  readonly AbsentNodes: readonly AbsentNodeJson[]
+}
+
+export interface AddressReportJson {
+  readonly Addresses: readonly ObservedAddressJson[]
+  /** Why the stack is not up. `Service` is empty if the ingress is at fault. */
+  readonly Fault?: { readonly Service: string; readonly Reason: string } | undefined
+  /** Otherwise the result may soon change. */
+  readonly IsFinal: boolean
+  /** The nodes whose proxies do not serve. */
+  readonly ProxyFaults: readonly { readonly Hostname: string; readonly Problem: string }[]
+}
+
+export function faultText({ Service, Reason }: NonNullable<AddressReportJson['Fault']>): string {
+  return `${Service} ${Reason}`.trim()
+}
+
+export interface ObservedAddressJson {
+  readonly Service: string
+  /** A route as `HOST/PATH`, after `=` if it is exact; or a published port as `8080/tcp`. */
+  readonly Key: string
+  /** See AddressState in proto/objects.proto. */
+  readonly State: 'answered' | 'guarded' | 'plain' | 'silent' | 'unserved' | 'unchecked'
+  readonly Note: string
+}
+
+/** A node that takes no orders, but was last seen with an old version, or is to start a task. */
+export interface AbsentNodeJson {
+  readonly Hostname: string
+  readonly State: 'down' | 'disconnected' | 'restarting'
+  readonly HasOldVersion: boolean
 }
 
 declare module '../../api/engine/answers.ts' {
   interface Answers {
     'GET /shoal/ingress': IngressStatus
     'POST /shoal/ingress/check': IngressCheckReport
-    'GET /shoal/ingress/listeners': ServiceListeners
+    'POST /shoal/stacks/{name}/addresses': StackAddresses
     'GET /shoal/ingress/traffic': IngressTraffic
   }
 }

@@ -31,11 +31,12 @@ const OF_OPERATORS =
 const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
-    'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/listeners|removed-services)|' +
+    'POST /shoal/(ingress|ports)/check|GET /shoal/removed-services|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
-    '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback))?)?|\\w+ /shoal/previews(/plan)?|' +
+    '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback|addresses))?)?|' +
+    '\\w+ /shoal/previews(/plan)?|' +
     'GET /shoal/(follows|stacks/{name}/follow)|POST /shoal/stacks/{name}/sync|' +
     'GET /swarm/(images|builders)|PUT /swarm/blobs/{digest}|POST /swarm/(builds|folders|builders/{id}/\\w+))$',
 )

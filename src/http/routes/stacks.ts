@@ -179,6 +179,7 @@ async function callOf(
     planId: body.PlanID ?? '',
     ...(body.OnFailure && { onFailure: failurePolicyOf(body.OnFailure) }),
     ...(body.Watched === true && { watched: true }),
+    ...(body.CheckAddresses === true && { checksAddresses: true }),
     client: clientOf(request),
   }
 }
@@ -260,6 +261,7 @@ const STACK_DEPLOY = object({
   RegistryAuth: STRING_MAP,
   PlanID: 'string',
   Watched: 'boolean',
+  CheckAddresses: 'boolean',
   OnFailure: 'string',
 })
 

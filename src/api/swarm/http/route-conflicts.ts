@@ -54,7 +54,7 @@ export function conflictText({ host, path }: HttpRoute, holder: string): string 
 }
 
 /** Equal for routes that get the same requests. */
-export function routeKey({ host, path, exact = false }: HttpRoute): string {
+export function routeKey({ host, path, exact = false }: Pick<HttpRoute, 'host' | 'path' | 'exact'>): string {
   return `${exact ? '=' : ''}${host}${normalPath(path)}`
 }
 

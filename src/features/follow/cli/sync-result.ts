@@ -4,6 +4,7 @@ import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { awaitDeployment, DeploymentFailed } from '../../../cli/stack/await-deployment.ts'
 import { readRevisions } from '../../../cli/stack/read-revisions.ts'
+import { AddressFailure } from '../../../cli/stack/read-addresses.ts'
 import { StartFailure } from '../../../cli/stack/start-failure.ts'
 import { UnconfirmedRisksError, type Risk } from '../../../cli/up/check-plan.ts'
 import type { Outcome } from '../../../cli/up/roll-out.ts'
@@ -100,10 +101,19 @@ export function missingImageFailure(image: string): Failure {
   return { reason: `The image ${image} cannot be pulled.`, retry: 'always', missingImage: image }
 }
 
-function rolloutFailure(failure: StartFailure, target: number | undefined): Failure {
+function causeOf(failure: StartFailure | AddressFailure): Failure {
+  if (failure instanceof AddressFailure) {
+    const { Service, Reason } = failure.fault
+    return Service === ''
+      ? { reason: sentence(Reason), retry: 'twice' }
+      : { reason: `The service ${Service} ${Reason}.` }
+  }
   const image = NO_IMAGE.exec(failure.reason)?.[1]
-  const what =
-    image === undefined ? { reason: `The service ${failure.service} did not start.` } : missingImageFailure(image)
+  return image === undefined ? { reason: `The service ${failure.service} did not start.` } : missingImageFailure(image)
+}
+
+function rolloutFailure(failure: StartFailure | AddressFailure, target: number | undefined): Failure {
+  const what = causeOf(failure)
   if (target === undefined) return { ...what, hasTouched: true }
   const reason = `${what.reason} The stack was rolled back to revision ${target}.`
   return { ...what, outcome: 'rolled-back', reason, hasTouched: true }

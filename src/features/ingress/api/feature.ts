@@ -6,11 +6,10 @@ import { ADMIN, ruledRoute, scoped } from '../../../http/access/route-rules.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import { scopeOf } from '../../../http/server/caller.ts'
 import { json } from '../../../http/server/reply.ts'
-import type { IngressStatus, ProxyReport } from '../model.ts'
+import type { IngressStatus } from '../model.ts'
 import { createNodeIngressLookup } from '../node/node-ingress.ts'
+import { readAddresses } from './addresses.ts'
 import type { CheckDeps } from './check-routes.ts'
-import { readListeners } from './listeners.ts'
-import { readProxies } from './proxies.ts'
 import { ingressToJson, type IngressObjects } from './status.ts'
 
 /**
@@ -18,7 +17,9 @@ import { ingressToJson, type IngressObjects } from './status.ts'
  * come from labels, which other roles cannot see, and the log contains client addresses and paths with tokens.
  * Deployers may list and check their own routes.
  */
-export function ingressApi(deps: Pick<FeatureDeps, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
+export function ingressApi(
+  deps: Pick<FeatureDeps, 'control' | 'clock' | 'taskAccess' | 'ingress' | 'swarm'>,
+): FeatureApi {
   const { control: backend, clock, taskAccess } = deps
   const ingressOf = createNodeIngressLookup(taskAccess, deps.ingress)
   const checkDeps = (): CheckDeps => ({ ingressOf, clock, selfId: taskAccess.self()?.nodeId })
@@ -38,9 +39,7 @@ export function ingressApi(deps: Pick<FeatureDeps, 'control' | 'clock' | 'taskAc
       ruledRoute('GET', '/shoal/ingress', scoped(ADMIN), async request => {
         const { query, signal } = request
         const objects = await readObjects(signal)
-        const status = ingressToJson(objects, clock.nowMs())
-        const asksNodes = status.IsOn && query.flag('proxies')
-        const ingress = asksNodes ? { ...status, Proxies: await readProxies(objects, checkDeps(), signal) } : status
+        const ingress = ingressToJson(objects, clock.nowMs())
         const scope = scopeOf(request)
         if (scope !== undefined) return json(visibleToDeployer(ingress, objects, scope))
         if (!query.flag('connect')) return json(ingress)
@@ -55,10 +54,9 @@ export function ingressApi(deps: Pick<FeatureDeps, 'control' | 'clock' | 'taskAc
         const { checkRoutes } = await import('./check-routes.ts')
         return json(await checkRoutes(ingress, objects, query.text('host'), checkDeps(), signal))
       }),
-      ruledRoute('GET', '/shoal/ingress/listeners', scoped(ADMIN), async request => {
-        const asked = { serviceId: request.query.text('service'), scope: scopeOf(request) }
-        return json(await readListeners(asked, { ...checkDeps(), control: backend }, request.signal))
-      }),
+      ruledRoute('POST', '/shoal/stacks/{name}/addresses', scoped(ADMIN), async request =>
+        json(await readAddresses(request, deps.swarm)),
+      ),
       ruledRoute('GET', '/shoal/ingress/traffic', ADMIN, async ({ signal }) => {
         const objects = await readObjects(signal)
         const { IsOn, Routes } = ingressToJson(objects, clock.nowMs())
@@ -82,13 +80,7 @@ function visibleToDeployer(ingress: IngressStatus, { services }: IngressObjects,
     .map(each => each?.name)
   const Routes = ingress.Routes.filter(({ Service }) => names.includes(Service))
   const Certificates = ingress.Certificates.filter(({ Host }) => Routes.some(route => route.Host === Host))
-  const Proxies = ingress.Proxies?.map(withoutCause)
-  return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [], Proxies }
-}
-
-/** A proxy's error may quote the routes of other stacks. */
-function withoutCause(proxy: ProxyReport): ProxyReport {
-  return proxy.Problem === '' ? proxy : { ...proxy, Problem: 'an admin sees why with shoal ingress check' }
+  return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [] }
 }
 
 /** Limits a check to a deployer's own routes and their problems. Keeps the nodes' addresses, for the DNS check. */

@@ -16,6 +16,7 @@ import { filterByHost } from './read-ingress.ts'
 const NO_NODES = {
   taskAccess: { self: () => undefined, find: async () => undefined },
   ingress: {} as LocalIngressDiagnostics,
+  swarm: {} as Parameters<typeof ingressApi>[0]['swarm'],
 }
 
 test('ingress ls and inspect show the routes of services', async () => {

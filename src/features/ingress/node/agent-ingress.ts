@@ -1,4 +1,5 @@
-import { Socket } from 'node:net'
+import { connect, Socket } from 'node:net'
+import { networkInterfaces } from 'node:os'
 import { NO_SOCKETS, readTcpSockets } from '../../../../agent/engine/container/tcp-sockets.ts'
 import type { PortProbe } from '../../../../agent/exec/port-check.ts'
 import type { IngressProxy } from '../../../../agent/exec/feature-hooks.ts'
@@ -21,6 +22,11 @@ import { portProblem, SiteWatch } from './site-watch.ts'
 /** Timeout for connecting to a task's port; allows for one lost packet. */
 const PORT_PROBE_TIMEOUT_MS = 1_500
 
+const HOST_NETWORK = {
+  addresses: () => Object.values(networkInterfaces()).flatMap(each => each?.map(({ address }) => address) ?? []),
+  open: (address: string, port: number) => connect(port, address),
+}
+
 /** Creates this node's HTTP ingress, with its DNS challenges and its route to the dashboard. */
 export function createAgentIngress(deps: AgentDeps, managers: () => readonly string[]): AgentIngress {
   const { dialer, clock, logger } = deps
@@ -42,6 +48,22 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
     isLoaded: () => deps.ingress.isLoaded,
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),
     siteReport: () => sites.report,
+    probeAddresses: async (survey, signal) => {
+      const { probeAddresses } = await import('./probe-addresses.ts')
+      const { iptables, ip } = deps.config()
+      const netns = (): string => ingressPaths(execRoot).netnsOf(deps.ingress.table?.networkId ?? '')
+      const probeDeps = {
+        controller: proxy,
+        host: HOST_NETWORK,
+        proxy: { http: 80, https: 443 },
+        open: (address: string, port: number) => new Socket({ fd: deps.sockets.connect(netns(), address, port) }),
+        portProblem: async (inner: AbortSignal) => (iptables ? portProblem(clock, inner) : undefined),
+        forwardsPorts: iptables,
+        defaultHostIp: ip,
+        clock,
+      }
+      return probeAddresses(survey, probeDeps, signal)
+    },
     divertTraffic: async () => {
       const { nodes, httpIngress } = deps.ingress.table ?? {}
       if (nodes?.length === 0 || !(await proxy.isChecked())) return

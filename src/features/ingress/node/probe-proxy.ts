@@ -4,6 +4,7 @@ import { checkServerIdentity, TLSSocket } from 'node:tls'
 import { abortable } from '../../../base/async/abort.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { parseIp, parseIpSubnet, subnetHas } from '../../../base/ip-address.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import type { FollowedRedirects, CertificateCheckResult } from '../model.ts'
 import { startTls, waitForConnect, type OpenSocket } from './probe-socket.ts'
@@ -80,10 +81,22 @@ export async function probeProxy(url: URL, deps: ProxyProbeDeps): Promise<ProxyR
   return { ...first, redirects: { URLs, Status: hop.status, IsLoop: false } }
 }
 
+/** Like probeProxy(), but follows no redirect. */
+export async function requestOnce(url: URL, deps: Omit<ProxyProbeDeps, 'hosts'>): Promise<ProxyResponse> {
+  using deadline = new Deadline(deps.clock, deps.timeoutMs ?? REQUEST_TIMEOUT_MS, deps.signal)
+  return await getThroughProxy(url, '', deps, deadline)
+}
+
+export function coversLoopback(addresses: string): boolean {
+  const loopback = parseIp(LOOPBACK_ADDRESS)
+  if (!addresses.includes('/') || loopback === undefined) return addresses === LOOPBACK_ADDRESS
+  return subnetHas(parseIpSubnet(addresses), loopback)
+}
+
 async function getThroughProxy(
   url: URL,
   cookie: string,
-  deps: ProxyProbeDeps,
+  deps: Omit<ProxyProbeDeps, 'hosts'>,
   deadline: Deadline,
 ): Promise<RedirectHop> {
   const { clock } = deps
@@ -121,7 +134,7 @@ async function getThroughProxy(
 
 async function connectToLocalProxy(
   url: URL,
-  { open, proxy, expectsHeader }: ProxyProbeDeps,
+  { open, proxy, expectsHeader }: Omit<ProxyProbeDeps, 'hosts'>,
   signal: AbortSignal,
 ): Promise<Socket> {
   const isSecure = url.protocol === 'https:'

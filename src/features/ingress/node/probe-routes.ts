@@ -2,10 +2,9 @@ import type { NetworkEndpoint, NetworkTable } from '../../../api/generated/dispa
 import { Limiter } from '../../../base/async/limiter.ts'
 import { Pipe } from '../../../base/async/pipe.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { parseIp, parseIpSubnet, subnetHas } from '../../../base/ip-address.ts'
 import type { FaultyTask } from '../model.ts'
 import type { RouteToProbe, ProbeRequest, ProbeResult } from './node-ingress.ts'
-import { LOOPBACK_ADDRESS, probeProxy, type ProxyProbeDeps, type ProxyResponse } from './probe-proxy.ts'
+import { coversLoopback, probeProxy, type ProxyProbeDeps, type ProxyResponse } from './probe-proxy.ts'
 import { type OpenSocket } from './probe-socket.ts'
 import { portFault, protocolFault, type TaskProbeDeps } from './probe-task.ts'
 
@@ -131,10 +130,4 @@ function servingTasks({ services, endpoints }: NetworkTable): ReadonlyMap<string
 
 function addressOf({ address, address6 = '' }: NetworkEndpoint): string {
   return address || address6
-}
-
-function coversLoopback(addresses: string): boolean {
-  const loopback = parseIp(LOOPBACK_ADDRESS)
-  if (!addresses.includes('/') || loopback === undefined) return addresses === LOOPBACK_ADDRESS
-  return subnetHas(parseIpSubnet(addresses), loopback)
 }

@@ -39,8 +39,9 @@ test('up fails each time while no node can run the ingress, and status has the w
   await project.run('swarm update --http-ingress true')
   for (let run = 0; run < 2; run++) {
     const said = await project.run('up -q', 1)
-    assert.match(said, /shop is deployed, but the HTTP ingress serves on no node/)
-    assert.match(said, /http:\/\/shop\.test\/ \(not served\)/)
+    assert.match(said, /shop is not up: the HTTP ingress serves on no node/)
+    assert.match(said, /has failed, and was not rolled back: a rollback cannot help/)
+    assert.doesNotMatch(await project.run('stack history shop'), /succeeded/)
     assert.match(said, REMEDY)
   }
   const status = async () => REMEDY.exec((await lab.shoal(1, 'status')).stdout) ?? undefined
@@ -50,7 +51,7 @@ test('up fails each time while no node can run the ingress, and status has the w
 test('up names the node that is left, once another one serves', async () => {
   rmSync(join(programsOf(1), 'haproxy'))
   const said = await eventually('up succeeds', WAIT_MS, () => project.run('up -q'), 3_000)
-  assert.match(said, /shop is up to date/)
+  assert.match(said, /shop is up/)
   assert.match(said, /The HTTP ingress does not serve on h2: haproxy 2\.4\.24 is too old/)
   assert.doesNotMatch(said, /not served/)
 })

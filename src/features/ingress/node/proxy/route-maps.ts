@@ -45,7 +45,7 @@ export function routeMaps(
   }
 }
 
-function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
+export function hasCertificate(hosts: ReadonlySet<string>, host: string): boolean {
   return hosts.has(host) || hosts.has(host.replace(/^[^.]+/, '*'))
 }
 

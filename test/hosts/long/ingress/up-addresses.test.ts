@@ -1,0 +1,99 @@
+/** "Is up" is an observation: `shoal up` has requests sent along its addresses, and they decide the stored outcome. */
+import assert from 'node:assert/strict'
+import { after, before, describe, test } from 'node:test'
+import { dispose } from '../../../support/dispose.ts'
+import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
+import { Lab } from '../../../support/lab.ts'
+import { eventually } from '../../../support/until.ts'
+
+const WAIT_MS = 120_000
+const QUICK = { update_config: { monitor: '100ms' } }
+const SERVER = { ...SLEEPER, command: 'httpd -f', stop_grace_period: '1s', deploy: QUICK }
+/** Accepts connections, and closes each without a word. */
+const MUTE = { ...SERVER, command: 'nc -ll -p 80 -e true' }
+const routed = (host: string, more: object = {}) => ({ 'x-shoal-http': { host, port: 80, tls: 'off', ...more } })
+
+let lab: Lab
+before(async () => {
+  lab = await Lab.up('shoaladdresses', 2)
+  await lab.form(2, 1)
+  await lab.shoal(1, 'swarm', 'update', '--http-ingress', 'true')
+})
+after(async () => dispose(lab))
+
+/** Oldest first. */
+async function outcomesOf(project: LabProject, stack: string): Promise<string> {
+  return (await project.run(`stack history --format {{.State}} ${stack}`)).split('\n').reverse().join(' ')
+}
+
+describe('addresses', { concurrency: 3 }, () => {
+  test('each address is printed with what was seen', async t => {
+    const project = new LabProject(lab, 'kinds')
+    const labelled = (labels: object) => ({ ...SERVER, deploy: { ...QUICK, labels } })
+    project.save({
+      services: {
+        web: { ...SERVER, ...routed('kinds.test'), ports: ['8080:80', '8443:443', '5353:53/udp'] },
+        direct: { ...SERVER, ports: [{ target: 80, published: 8081, mode: 'host' }] },
+        local: { ...SERVER, ports: ['127.0.0.1:8082:80'] },
+        closed: { ...labelled({ 'shoal.ports.allow': '10.99.0.2' }), ports: ['8083:80'] },
+        office: { ...SERVER, ...routed('office.test', { allow: '10.99.0.2' }) },
+        secure: { ...SERVER, ...routed('secure.test', { tls: 'auto' }) },
+      },
+    })
+    for (const state of ['is up', 'is up to date']) {
+      const said = await project.run('up -q')
+      t.diagnostic(said)
+      assert.ok(said.includes(`kinds ${state} (revision 1)`))
+      assert.match(said, /http:\/\/kinds\.test\/$/m)
+      assert.match(said, /:8080\/$/m)
+      assert.match(said, /:8443\/ \(does not answer\)$/m)
+      assert.match(said, /:5353\/udp \(not checked: UDP\)$/m)
+      assert.match(said, /port 8081\/tcp of the nodes that run it$/m)
+      assert.match(said, /port 8082\/tcp of 127\.0\.0\.1, on the nodes$/m)
+      assert.match(said, /:8083\/ \(not checked: open to certain sources only\)$/m)
+      assert.match(said, /office\.test\/ \(the proxy answers 403; the service was not checked\)$/m)
+      assert.match(said, /https:\/\/secure\.test\/ \(no certificate; checked over HTTP only\)$/m)
+    }
+  })
+
+  test('a version that accepts connections but answers no request is rolled back', async t => {
+    const project = new LabProject(lab, 'mute')
+    project.save({ services: { web: { ...SERVER, ...routed('mute.test') } } })
+    await project.run('up -q')
+    project.save({ services: { web: { ...MUTE, ...routed('mute.test') } } })
+    const said = await project.run('up', 1)
+    t.diagnostic(said)
+    assert.match(said, /Waiting, since mute_web does not answer/)
+    assert.match(said, /mute is not up: mute_web does not answer through the HTTP ingress: the proxy answers 50\d/)
+    assert.match(said, /was rolled back to revision 1/)
+    assert.equal(await outcomesOf(project, 'mute'), 'succeeded failed succeeded')
+  })
+
+  test('a detached deployment fails without its client, and recovers once the address answers', async () => {
+    const project = new LabProject(lab, 'late')
+    const script = 'nc -ll -p 80 -e true & until [ -e /go ]; do sleep 1; done; kill $$!; wait; exec httpd -f'
+    project.save({ services: { web: { ...SERVER, command: ['sh', '-c', script], ...routed('late.test') } } })
+    await project.run('up -q -d')
+    const until = async (outcomes: string) =>
+      eventually(outcomes, WAIT_MS, async () => (await outcomesOf(project, 'late')) === outcomes || undefined, 2_000)
+    await until('failed')
+    await project.run('compose exec web touch /go')
+    await until('failed succeeded')
+  })
+})
+
+test('up names the stopped daemon that it waits for, and that its host may still run the old version', async t => {
+  const project = new LabProject(lab, 'away')
+  const version = (name: string) => ({
+    services: { web: { ...SERVER, environment: { name }, ports: ['8090:80'], deploy: { ...QUICK, mode: 'global' } } },
+  })
+  project.save(version('one'))
+  await project.run('up -q')
+  await lab.lab('stop', '2')
+  project.save(version('two'))
+  const said = await project.run('up')
+  t.diagnostic(said)
+  assert.match(said, /Waiting for h2 \(daemon stopped\) to return, or to count as down/)
+  assert.match(said, /away is deployed, but h2 \(down\) may still run the old version \(revision 2\)\n.*:8090\/$/m)
+  assert.equal(await outcomesOf(project, 'away'), 'succeeded succeeded')
+})
