@@ -123,8 +123,8 @@ function findFailure(
     if (erring !== undefined) return explainUpdate(plan, `update waits ${dueToHttpErrors(erring)}`)
   }
   const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
-  const unhealthy = live.find(isStalled)
-  if (unhealthy !== undefined) return taskFailure(unhealthy, 'keeps failing its health check')
+  const stalled = live.find(isStalled)
+  if (stalled !== undefined) return taskFailure(stalled, describeStall(stalled))
   const isWaiting = unfinished.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
   const job = isWaiting ? plan.order?.failedJob : undefined
   if (job !== undefined)
@@ -184,6 +184,10 @@ function slotNameOf(task: Task): string {
 function describeEnd(task: Task): string {
   if (hasFailedByItself(task)) return `failed: ${task.status?.err}`
   return stateOf(task) === 'complete' ? 'ended with status 0' : 'was stopped before it had finished'
+}
+
+function describeStall({ status }: Task): string {
+  return status?.err ? `does not answer: ${status.err}` : 'keeps failing its health check'
 }
 
 function changedAtMs({ status }: Task): number {

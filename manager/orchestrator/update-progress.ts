@@ -13,6 +13,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
+import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { configOf, watchMsOf } from '../../src/api/swarm/update-config.ts'
 import {
   dueToFailure,
@@ -134,12 +135,16 @@ export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[]
   })
   if (status === undefined || starting.some(({ task }) => isInitializing(task))) return
   const [late] = starting
+  // The last report of a starting replica may have said that it no longer works on its data.
+  const reportedMs = starting
+    .filter(({ task }) => task.restart?.byUpdate === true && stateOf(task) === 'starting' && isComposeReplica(task))
+    .reduce((ms, { task }) => Math.max(ms, task.status?.appliedAtMs ?? 0), 0)
   const progressMs = ownTasks(plan).reduce(
     (ms, task) =>
       Math.max(ms, task.meta?.createdAtMs || plan.nowMs, task.restart?.notBeforeMs ?? 0, servingSinceMs(task) ?? 0),
     Math.max(status.startedAtMs, status.progressAtMs ?? 0, late ? reportsSinceMs(plan.view, late.task, plan.nowMs) : 0),
   )
-  const timeout = missedTimeout(plan, progressMs)
+  const timeout = missedTimeout(plan, Math.max(progressMs, reportedMs))
   if (timeout === undefined) return
   const blocker = late && { taskId: late.task.id, state: describeBlocker(plan, late.slot, late.task) }
   const because =

@@ -418,6 +418,20 @@ test('a failed update is not rolled back while one of its tasks works on its dat
   assert.deepEqual([world.service().updateStatus?.state, imagesRunning(world)], ['rollback-completed', 'aaaa'])
 })
 
+test('the progress deadline of a replica of shoal up counts from the end of its work', async () => {
+  const world = await running({ annotations: { name: 'web', labels: { 'compose.service': 'web' } } })
+  const [{ id } = assert.fail()] = await startingB(world, true)
+  await world.wait(3_600_000)
+  await world.store.update(tx => {
+    const { status, ...task } = tx.get('task', id) ?? assert.fail()
+    tx.update('task', { ...task, status: status && { ...status, initializing: undefined, appliedAtMs: world.nowMs } })
+  })
+  await world.wait(600_000)
+  assert.equal(world.service().updateStatus?.state, 'updating')
+  await world.wait(5_000)
+  assert.equal(world.service().updateStatus?.state, 'paused')
+})
+
 test("a task's verdict is stored, and outlasts what it was derived from", async () => {
   const world = await running({ replicated: { replicas: 1 }, update: { monitorNs: 5e9 } })
   const verdicts = (): unknown =>

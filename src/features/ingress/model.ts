@@ -225,6 +225,12 @@ export function trafficKey({ Host, Path, IsExact }: Pick<RouteTraffic, 'Host' | 
   return `${IsExact ? '=' : ''}${Host}${Path}`
 }
 
+/** The TCP sockets that a task of a service listens on, and how long it has been running. Empty: not known. */
+export interface ServiceListeners {
+  readonly Sockets?: readonly { readonly Address: string; readonly Port: number }[]
+  readonly RunningMs?: number
+}
+
 /** Shoal extension: body of POST /shoal/stacks/{name}/addresses. */
 export interface StackAddressesRequest {
   /** The names of the stack's services to report on. */
@@ -274,6 +280,7 @@ declare module '../../api/engine/answers.ts' {
     'GET /shoal/ingress': IngressStatus
     'POST /shoal/ingress/check': IngressCheckReport
     'POST /shoal/stacks/{name}/addresses': StackAddresses
+    'GET /shoal/ingress/listeners': ServiceListeners
     'GET /shoal/ingress/traffic': IngressTraffic
   }
 }

@@ -31,7 +31,7 @@ const OF_OPERATORS =
 const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
-    'POST /shoal/(ingress|ports)/check|GET /shoal/removed-services|' +
+    'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/listeners|removed-services)|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +

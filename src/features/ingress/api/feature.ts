@@ -10,6 +10,7 @@ import type { IngressStatus } from '../model.ts'
 import { createNodeIngressLookup } from '../node/node-ingress.ts'
 import { readAddresses } from './addresses.ts'
 import type { CheckDeps } from './check-routes.ts'
+import { readListeners } from './listeners.ts'
 import { ingressToJson, type IngressObjects } from './status.ts'
 
 /**
@@ -57,6 +58,11 @@ export function ingressApi(
       ruledRoute('POST', '/shoal/stacks/{name}/addresses', scoped(ADMIN), async request =>
         json(await readAddresses(request, deps.swarm)),
       ),
+      // The command line of 0.4.0 checks its deployments with this.
+      ruledRoute('GET', '/shoal/ingress/listeners', scoped(ADMIN), async request => {
+        const asked = { serviceId: request.query.text('service'), scope: scopeOf(request) }
+        return json(await readListeners(asked, { ...checkDeps(), control: backend }, request.signal))
+      }),
       ruledRoute('GET', '/shoal/ingress/traffic', ADMIN, async ({ signal }) => {
         const objects = await readObjects(signal)
         const { IsOn, Routes } = ingressToJson(objects, clock.nowMs())
