@@ -119,7 +119,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/applications', {
     covers: 'deploy/examples src/cli/up src/cli/commands/compose src/compose/project src/api/swarm/volume agent/exec',
     tests: `database:50 lost-client:130 single-replica:150 shop:300 chat:150 wordpress:300 rabbitmq:330
-      under-compose:480`,
+      bad-starts:300 under-compose:480`,
   }),
   row('long/builds', {
     covers: 'agent/build agent/dockerfile agent/engine/step agent/trees src/cli/build',
@@ -227,6 +227,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
+      running-update:120
       services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
