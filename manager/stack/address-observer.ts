@@ -80,7 +80,10 @@ export class AddressObserver implements AsyncDisposable {
       const due = dueRevision(view, name)
       if (due?.key !== key) return void this.#observed.delete(key)
       const { services = [], report: stored } = due.revision.addressCheck ?? {}
-      const addresses = listAddresses(view, servicesNamed(view, name, services), this.#routes)
+      const answered = answeredBefore(view, name, due.revision)
+      const addresses = listAddresses(view, servicesNamed(view, name, services), this.#routes).map(address =>
+        answered.has(`${address.service} ${address.key}`) ? { ...address, hasAnswered: true } : address,
+      )
       const seen = await abortable(observeAddresses(addresses, turn, this.#deps), signal)
       const hasFailed = stored?.isFinal === true
       const report = { ...seen, isFinal: seen.isFinal || clock.monotonicMs() >= endMs }
@@ -117,6 +120,15 @@ function dueRevision(
       ? outcome?.state === 'failed' && onFailure === undefined && addressFault(addressCheck.report) !== undefined
       : outcome?.state === 'running'
   return isDue ? { revision, key: `${name} ${number} ${createdAtMs} ${outcome?.state}` } : undefined
+}
+
+/** As "SERVICE KEY": the addresses that answered at the last success, of the services that `revision` has changed. */
+function answeredBefore(view: StoreView, name: string, { awaited }: StackRevision): ReadonlySet<string> {
+  const last = view
+    .get('stack', name)
+    ?.revisions.findLast(({ outcome, addressCheck }) => outcome?.state === 'succeeded' && addressCheck?.report)
+  const answered = (last?.addressCheck?.report?.addresses ?? []).filter(({ seen }) => seen?.state === 'answered')
+  return new Set(answered.flatMap(({ service, key }) => (awaited.includes(service) ? `${service} ${key}` : [])))
 }
 
 /** An address that can no longer be checked has not recovered. */

@@ -51,6 +51,12 @@ test('a spare port may be silent, but neither a route nor all ports', async () =
   assert.equal(await faultOf('shop.test/', 'answered', 'silent'), 'does not answer through the HTTP ingress: why')
 })
 
+test('a port that has answered before is no spare port', async () => {
+  const nodes = [node('n')]
+  const addresses = [address('80/tcp', nodes), { ...address('443/tcp', nodes), hasAnswered: true }]
+  assert.equal((await observe(addresses, { n: ['answered', 'silent'] })).fault, 'does not answer on port 443: why')
+})
+
 test('nodes that are old, silent or cannot send requests leave an address unchecked', async () => {
   const noteOf = async (only: Node, replies = {}) => {
     const { first, fault, isFinal } = await observe([address('shop.test/', [only])], replies)

@@ -87,7 +87,8 @@ function merge(address: StackAddress, replies: Replies): ObservedAddress {
   const { service, key, isRoute, nodes } = address
   const all = [...(replies.get(address)?.values() ?? [])]
   const best = address.seen ?? PRECEDENCE.flatMap(state => all.filter(each => each.state === state))[0]
-  if (best !== undefined && best.state !== 'unserved') return { service, key, isRoute, seen: best }
+  if (best !== undefined && best.state !== 'unserved')
+    return { service, key, isRoute, seen: best, ...(address.hasAnswered === true && { hasAnswered: true }) }
   // A proxy outlives its daemon, so one that cannot be asked may well serve.
   const unknown = nodes.filter(node => !(isRoute && hasFailedProxy(node)) && (best === undefined || !canBeAsked(node)))
   // The causes are in `proxyFaults`.

@@ -54,7 +54,9 @@ export function summarizeServiceTasks(
     if (isTaskDesired(task) && isTaskLive(task)) {
       isActive = true
       if (stateOf(task) === 'running') running++
-      else if (isAtMost(stateOf(task), 'pending') || task.status?.err) waiting.push(task)
+      // The error of a stalled replica says where it listens: it has started, and waits for nothing.
+      else if (isAtMost(stateOf(task), 'pending') || (task.status?.err && task.status.initializing !== false))
+        waiting.push(task)
     } else if (hasFailed(task) && task.desiredState !== 'remove' && isOfCurrentRun(service, task)) {
       const other = failed.get(taskSlotText(task))
       if (other === undefined || endedMs(other) < endedMs(task)) failed.set(taskSlotText(task), task)

@@ -687,12 +687,16 @@ export interface Observation {
   readonly note: string
 }
 
-/** service: its name. key: the routeKey() of a route, or a published port as "8080/tcp". */
+/**
+ * service: its name. key: the routeKey() of a route, or a published port as "8080/tcp".
+ * has_answered: it did before the revision changed its service, so it is no spare port.
+ */
 export interface ObservedAddress {
   readonly service: string
   readonly key: string
   readonly isRoute: boolean
   readonly seen?: Observation
+  readonly hasAnswered?: boolean
 }
 
 export interface ProxyFault {

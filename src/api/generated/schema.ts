@@ -9420,6 +9420,13 @@ export const SCHEMA = {
        }
       },
       "ObservedAddress": {
+       "oneofs": {
+        "_hasAnswered": {
+         "oneof": [
+          "hasAnswered"
+         ]
+        }
+       },
        "fields": {
         "service": {
          "type": "string",
@@ -9436,6 +9443,13 @@ export const SCHEMA = {
         "seen": {
          "type": "Observation",
          "id": 4
+        },
+        "hasAnswered": {
+         "type": "bool",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -17,13 +17,15 @@ export function portKey(port: number, protocol: string): string {
   return `${port}/${protocol}`
 }
 
-/** Why the stack is not up: a route is silent, all ports of a service are, or no proxy serves. */
+/** Why the stack is down: no proxy serves, or a route, a port that did answer or all ports of a service are silent. */
 export function addressFault(report: Pick<AddressReport, 'addresses'> | undefined): AddressFault | undefined {
   const addresses = report?.addresses ?? []
   const isSilent = ({ seen }: ObservedAddress): boolean => seen?.state === 'silent'
   // Some silent ports are fine: Compose files often publish an unused one, such as 443 or a debugger's.
   const mayAnswer = new Set(addresses.filter(each => !isSilent(each)).map(({ service }) => service))
-  const silent = addresses.find(each => isSilent(each) && (each.isRoute || !mayAnswer.has(each.service)))
+  const isNeeded = ({ isRoute, hasAnswered, service }: ObservedAddress): boolean =>
+    isRoute || hasAnswered === true || !mayAnswer.has(service)
+  const silent = addresses.find(each => isSilent(each) && isNeeded(each))
   if (silent !== undefined) {
     const { service, isRoute, key, seen } = silent
     const where = isRoute ? 'through the HTTP ingress' : `on port ${parseInt(key, 10)}`

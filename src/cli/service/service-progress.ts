@@ -122,7 +122,7 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   if (stopReason !== undefined && !isOldRollback(service.UpdateStatus, before))
     return httpFailure === undefined
       ? {
-          reason: `${stopReason}: ${stallIn(message ?? '')?.reason ?? (lastText || (message ?? ''))}`,
+          reason: `${stopReason}: ${stallIn(message ?? '')?.reason ?? (lastText || service.Rollout?.Reason || (message ?? ''))}`,
           afterMs: 0,
           isFinal: true,
           ...taskRef,

@@ -107,6 +107,13 @@ function nodeNames(nodes: readonly AbsentNodeJson[]): string {
   return someNames(nodes.map(({ Hostname, State }) => `${Hostname} (${ABSENCES[State]})`))
 }
 
+/** Says so if nothing has answered, as when the only TCP port beside a UDP port is silent. */
+export function lackOfAnswers(seen: StackAddresses | undefined): readonly string[] {
+  const checked = (seen?.Report?.Addresses ?? []).filter(({ State }) => State !== 'unchecked')
+  if (checked.some(({ State }) => State !== 'silent')) return []
+  return [checked.length === 0 ? 'no address was checked' : 'no address has answered']
+}
+
 /** Why a stack that has no fault is not simply up. */
 export function reservations(seen: StackAddresses | undefined): readonly string[] {
   const old = (seen?.AbsentNodes ?? []).filter(({ HasOldVersion }) => HasOldVersion)

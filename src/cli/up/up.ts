@@ -50,7 +50,7 @@ import {
   withoutRoutes,
 } from './ingress.ts'
 import { makeRequest, readDeployedConstraints } from './make-request.ts'
-import { observedText, observeNow, observeOverHttps, reservations } from './observations.ts'
+import { lackOfAnswers, observedText, observeNow, observeOverHttps, reservations } from './observations.ts'
 import { PulledServices } from './pulled-services.ts'
 import { rollOut, type Outcome } from './roll-out.ts'
 import { servicesToDeploy, selectServices, withFlags } from './select-services.ts'
@@ -540,8 +540,7 @@ export function stateText(
   })
   const faults = [...replicaShortfalls, ...(seen?.Report?.Fault ? [faultText(seen.Report.Fault)] : [])]
   if (faults.length > 0) return { text: `is deployed, but ${faults.join(', ')}`, isDown: true }
-  const isUnchecked = isObserved === true && (seen?.Report?.Addresses ?? []).every(({ State }) => State === 'unchecked')
-  const doubts = [...(isUnchecked ? ['no address was checked'] : []), ...reservations(seen)]
+  const doubts = [...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
   if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }

@@ -32,12 +32,12 @@ function open(address: string, to: number): Socket {
 }
 
 const routeTo = (path: string, ...steps: readonly HttpStep[]): HttpRoute => ({
-  ...{ host: 'shop.test', path, port: 80, protocol: 'http', tls: 'off', redirect: false },
+  ...{ host: 'shop.test', path, port, protocol: 'http', tls: 'off', redirect: false },
   middlewares: { steps },
 })
 
 async function probe(asked: AddressProbe, routes: Readonly<Record<string, HttpRoute>> = {}): Promise<string> {
-  const backends = Object.entries(routes).map(([serviceId, route]) => ({ serviceId, route }))
+  const backends = Object.entries(routes).map(([serviceId, route]) => ({ serviceId, route, addresses: ['127.0.0.1'] }))
   const state = { backends, certificates: new Map(), proxyProtocol: [] } as unknown as DesiredProxyState
   const deps = {
     controller: { state, problem: undefined },
@@ -72,6 +72,14 @@ test('an answer that a label asks of the proxy is told apart, and so is a missin
   const allow = { kind: 'allow', addresses: [], status: 404 } as const
   assert.equal(await request(routeTo('/proxy/404', allow)), 'guarded the proxy answers 404')
   assert.equal(await request({ ...routeTo('/task/200'), tls: 'auto' }), 'plain')
+})
+
+test('a route that the proxy answers itself is silent if its task has another port', async () => {
+  const closed = createServer()
+  await once(closed.listen(0, '127.0.0.1'), 'listening')
+  const route = { ...routeTo('/proxy/403'), port: (closed.address() as AddressInfo).port }
+  await once(closed.close(), 'close')
+  assert.equal(await request(route), `silent its task refuses connections on port ${route.port}`)
 })
 
 test('no request is sent that could reach another service, or follow an outdated route', async () => {

@@ -106,7 +106,7 @@ async function probeRoute(
   deps: Omit<ProxyProbeDeps, 'expectsHeader' | 'hosts'>,
 ): Promise<Observation> {
   const holders = backends.filter(({ route }) => routeKey(route) === key)
-  const route = holders.find(each => each.serviceId === serviceId)?.route
+  const { route, addresses = [] } = holders.find(each => each.serviceId === serviceId) ?? {}
   if (route === undefined && holders.length > 0) return unchecked('another service has the route')
   if (route?.port !== port || route.protocol !== protocol)
     return { state: 'silent', note: 'the proxy does not have the route' }
@@ -115,8 +115,14 @@ async function probeRoute(
   const receivers = backends.filter(each => mayReceive(each, route, host))
   if (receivers.some(each => each.serviceId !== serviceId)) return unchecked('another service shares the route')
   const steps = receivers.flatMap(each => stepsOf(each.route))
+  // If no request reaches the tasks, a connection to one at least shows a wrong port.
+  const orClosed = async (seen: Observation): Promise<Observation> => {
+    const address = steps.some(({ kind }) => kind === 'maintenance') ? undefined : addresses[0]
+    const isClosed = address !== undefined && (await portFault({ address, port }, deps)) === 'refuses'
+    return isClosed ? { state: 'silent', note: `its task refuses connections on port ${port}` } : seen
+  }
   // The proxy would pass the request on to whatever address the label names.
-  if (steps.some(({ kind }) => kind === 'forwardAuth')) return unchecked('it has forward authentication')
+  if (steps.some(({ kind }) => kind === 'forwardAuth')) return orClosed(unchecked('it has forward authentication'))
 
   const isSecure = route.tls !== 'off' && hasCertificate(new Set(certificates.keys()), route.host)
   const lacksCertificate = route.tls !== 'off' && !isSecure
@@ -125,7 +131,8 @@ async function probeRoute(
   const response = await requestOnce(url, { ...deps, expectsHeader: proxyProtocol.some(coversLoopback) })
   if (response.address !== undefined) return { state: lacksCertificate ? 'plain' : 'answered', note: '' }
   const needsHttps = route.isHttpsOnly === true || steps.some(({ kind }) => kind === 'auth')
-  return lacksCertificate && needsHttps ? unchecked('it waits for its certificate') : proxyAnswer(response, steps)
+  const seen = lacksCertificate && needsHttps ? unchecked('it waits for its certificate') : proxyAnswer(response, steps)
+  return seen.state === 'silent' ? seen : orClosed(seen)
 }
 
 /** Whether a request for the route's own path could go to this backend. */

@@ -28,14 +28,11 @@ after(async () => dispose(platform?.lab))
 async function deploy(t: TestContext, version: object, status: number): Promise<string> {
   let said = ''
   shop.override({ services: { web: { ...WEB, ...version } } })
-  const traffic = await shop.underTraffic(
-    async () => {
-      const ended = await shop.run('up')
-      said = ended.said
-      assert.equal(ended.status, status, said)
-    },
-    { perSecond: 5, waitingMax: Infinity },
-  )
+  const traffic = await shop.underTraffic(async () => {
+    const ended = await shop.run('up')
+    said = ended.said
+    assert.equal(ended.status, status, said)
+  })
   t.diagnostic(traffic.summary())
   assert.deepEqual(traffic.failures, [])
   await shop.verify()

@@ -26,7 +26,7 @@ async function outcomesOf(project: LabProject, stack: string): Promise<string> {
   return (await project.run(`stack history --format {{.State}} ${stack}`)).split('\n').reverse().join(' ')
 }
 
-describe('addresses', { concurrency: 3 }, () => {
+describe('addresses', { concurrency: 4 }, () => {
   test('each address is printed with what was seen', async t => {
     const project = new LabProject(lab, 'kinds')
     const labelled = (labels: object) => ({ ...SERVER, deploy: { ...QUICK, labels } })
@@ -67,6 +67,20 @@ describe('addresses', { concurrency: 3 }, () => {
     assert.match(said, /mute is not up: mute_web does not answer through the HTTP ingress: the proxy answers 50\d/)
     assert.match(said, /was rolled back to revision 1/)
     assert.equal(await outcomesOf(project, 'mute'), 'succeeded failed succeeded')
+  })
+
+  test('a port that has answered must go on answering, and so must the task of a guarded route', async () => {
+    const project = new LabProject(lab, 'moved')
+    const deploy = async (target: number, port: number, status: number): Promise<string> => {
+      const guarded = routed('moved.test', { port, allow: '10.99.0.2' })
+      project.save({
+        services: { web: { ...SERVER, ports: ['8090:80', `8091:${target}`] }, office: { ...SERVER, ...guarded } },
+      })
+      return project.run('up -q', status)
+    }
+    await deploy(80, 80, 0)
+    assert.match(await deploy(81, 80, 1), /moved_web does not answer on port 8091[^]*rolled back to revision 1/)
+    assert.match(await deploy(80, 81, 1), /its task refuses connections on port 81[^]*rolled back to revision 3/)
   })
 
   test('a detached deployment fails without its client, and recovers once the address answers', async () => {
