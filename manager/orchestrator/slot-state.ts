@@ -88,8 +88,10 @@ function leavingState(plan: ServicePlan, slot: Slot, task: Task, successor: Task
 
 function endedState(plan: ServicePlan, slot: Slot, task: Task, { successor }: Roles, reason: StopReason): SlotState {
   const isSuccessor = task === successor
-  // The holder of a successor that lost its node gets a new one, which the scheduler may give the holder's place.
-  const needsRestart = isSuccessor ? reason === 'ended' : successor === undefined || hasNoRoom(plan, task, successor)
+  // The holder of a successor that lost its node gets a new one, which the scheduler may give the holder's place. What
+  // may happen again at once gets the restart delay instead.
+  const mayRecur = reason === 'ended' || reason === 'evicted'
+  const needsRestart = isSuccessor ? mayRecur : successor === undefined || hasNoRoom(plan, task, successor)
   if (isPaused(plan, slot) && successor === undefined) return { name: 'paused', task, untilMs: Infinity }
   if (isPaused(plan, slot) || !needsRestart) return { name: 'crowded', task, reason }
   const untilMs = backoffEndMs(task, reason)

@@ -119,10 +119,11 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   const stopReason = isPaused ? undefined : STOP_REASONS[state ?? '']
   const errors = httpErrorsIn(message ?? '')
   const httpFailure = errors && { reason: `a new task fails: ${errors.counts}`, afterMs: 0, taskId: errors.taskId }
+  const cause = lastText || service.Rollout?.Reason || (message ?? '')
   if (stopReason !== undefined && !isOldRollback(service.UpdateStatus, before))
     return httpFailure === undefined
       ? {
-          reason: `${stopReason}: ${stallIn(message ?? '')?.reason ?? (lastText || service.Rollout?.Reason || (message ?? ''))}`,
+          reason: `${stopReason}: ${stallIn(message ?? '')?.reason ?? cause}`,
           afterMs: 0,
           isFinal: true,
           ...taskRef,
