@@ -74,12 +74,12 @@ describe('addresses', { concurrency: 4 }, () => {
     const deploy = async (target: number, port: number, status: number): Promise<string> => {
       const guarded = routed('moved.test', { port, allow: '10.99.0.2' })
       project.save({
-        services: { web: { ...SERVER, ports: ['8090:80', `8091:${target}`] }, office: { ...SERVER, ...guarded } },
+        services: { web: { ...SERVER, ports: ['8070:80', `8071:${target}`] }, office: { ...SERVER, ...guarded } },
       })
       return project.run('up -q', status)
     }
     await deploy(80, 80, 0)
-    assert.match(await deploy(81, 80, 1), /moved_web does not answer on port 8091[^]*rolled back to revision 1/)
+    assert.match(await deploy(81, 80, 1), /moved_web does not answer on port 8071[^]*rolled back to revision 1/)
     assert.match(await deploy(80, 81, 1), /its task refuses connections on port 81[^]*rolled back to revision 3/)
   })
 
