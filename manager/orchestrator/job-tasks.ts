@@ -31,7 +31,7 @@ export function tendJobTask(plan: ServicePlan, task: Task, slot: Slot): void {
   else if (task.desiredState === 'ready' && !plan.waitsUntil(holdEndMs(plan, task, slot))) releaseTask(plan, task)
 }
 
-/** Whether a task that has to leave its node may stay for now. See finishDeadlineMs(). */
+/** Whether a task that has to leave its node may finish its work first, until finishDeadlineMs(). */
 export function mayFinish(plan: ServicePlan, task: Task): boolean {
   if (!plan.waitsUntil(finishDeadlineMs(plan, task))) return false
   if (plan.isMigration && task.leavingSinceMs === undefined) noteLeaving(plan, task)
