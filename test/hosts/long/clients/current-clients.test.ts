@@ -116,7 +116,7 @@ test("today's docker runs, changes, copies and removes containers and images", a
   assert.match(await ok('images'), /^site +1 /m)
   assert.match(await ok('system', 'df'), /Containers +1 +1 /)
   assert.match(await ok('system', 'df', '-v'), /site/)
-  assert.match(await ok('events', '--since', '1h', '--until', '0s'), /container start .*name=site/)
+  assert.match(await ok('events', '--since', '1h', '--until', String(Date.now() / 1000)), /container start .*name=site/)
   await ok('rm', '-f', 'site')
   assert.match(await ok('system', 'prune', '-af'), /Total reclaimed space/)
   await ok('import', join(lab.folder, 'busybox.tar'), 'busybox:latest')

@@ -73,17 +73,9 @@ test('a move keeps owners, modes, links, holes, attributes and ACLs, and sets th
   assert.equal(await lab.ok(other(from), 'volume', 'inspect', '-f', '{{.Labels.team}}', 'files'), 'a')
   assert.match(await lab.ok(from, 'volume', 'inspect', '-f', '{{.Labels}}', 'files.epoch-1'), /expires:20/)
   assert.equal(await describeFiles(cluster.dataOf(from, 'files.epoch-1')), files)
-  const events = await cluster.docker(
-    'events',
-    '--since',
-    '1m',
-    '--until',
-    '0s',
-    '-f',
-    'type=volume',
-    '-f',
-    'event=move',
-  )
+  // With `--until 0s`, the client would round down to whole seconds, and miss a move that has just ended.
+  const period = ['--since', '5m', '--until', String(Date.now() / 1000)]
+  const events = await cluster.docker('events', ...period, '-f', 'type=volume', '-f', 'event=move')
   assert.match(events, /volume move files .*reason=moved from node/)
 })
 
