@@ -163,6 +163,13 @@ test('a stack is not simply up if an address is silent, none was checked, or a n
   assert.deepEqual(textOf({ Report, AbsentNodes: [{ Hostname: 'h3', State: 'down', HasOldVersion: true }] }), {
     text: 'is deployed, but h3 (down) may still run the old version',
   })
+  const besideUdp = [
+    { ...address, State: 'silent' },
+    { ...address, Key: '53/udp', State: 'unchecked' },
+  ] as const
+  assert.deepEqual(textOf({ Report: { ...Report, Addresses: besideUdp }, AbsentNodes: [] }), {
+    text: 'is deployed, but no address has answered',
+  })
   const Fault = { Service: 'web', Reason: 'does not answer' }
   assert.deepEqual(textOf({ Report: { ...Report, Fault }, AbsentNodes: [] }), {
     text: 'is deployed, but web does not answer',

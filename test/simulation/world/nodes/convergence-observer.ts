@@ -134,7 +134,8 @@ export class ConvergenceObserver implements Observer {
   }
 
   #isDead({ id, nodeId }: Task): boolean {
-    const isCounted = this.#world.view.get('node', nodeId)?.status?.state === 'ready'
+    const isCounted =
+      this.#world.view.get('node', nodeId)?.status?.state === 'ready' || !this.#world.host(nodeId).isGone
     return isCounted && this.#world.containerOf(id)?.isRunning !== true
   }
 }
