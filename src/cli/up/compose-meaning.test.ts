@@ -31,6 +31,20 @@ function planOf(before: ServiceSpec, after: ServiceSpec, showsValues = false): s
   return formatPlan([change], { request: { Services: [wanted] }, running: [{ Spec }], showsValues })
 }
 
+test('a plan names the downtime of start-first with a port in host mode', () => {
+  const plan = (PublishMode: 'host' | 'ingress'): string => {
+    const Spec: ServiceSpec = {
+      ...{ Name: 'shop_web', Mode: { Replicated: { Replicas: 1 } }, UpdateConfig: { Order: 'start-first' } },
+      EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8080, PublishMode }] },
+    }
+    const change: StackChange = { Kind: 'service', Name: 'shop_web', Action: 'update', Fields: [], Restarts: 1 }
+    const running = [{ Spec, ServiceStatus: { RunningTasks: 1 } }]
+    return formatPlan([change], { request: { Services: [Spec] }, running, showsValues: false })
+  }
+  assert.match(plan('host'), /is unavailable while its task is replaced, unless another node has port 8080 free/)
+  assert.doesNotMatch(plan('ingress'), /unavailable/)
+})
+
 test('a plan shows no value in which a password may be, unless it is asked to', () => {
   const spec = (word: string): ServiceSpec => ({
     Labels: { 'shoal.http.auth': word },

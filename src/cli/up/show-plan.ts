@@ -114,8 +114,15 @@ function downtimeLines(spec: Spec, { Services }: StackRequest): readonly string[
     writableVolumesOf(spec),
   ]
   const isReplaced = spec?.Mode?.Replicated != null && spec.Mode.Replicated.Replicas !== 0
-  if (!isReplaced || spec.UpdateConfig?.Order === 'start-first' || !(hasRoutes || hasPorts || written.length > 0))
-    return []
+  if (!isReplaced || !(hasRoutes || hasPorts || written.length > 0)) return []
+  if (spec.UpdateConfig?.Order === 'start-first') {
+    const port = spec.EndpointSpec?.Ports?.find(
+      each => each.PublishMode === 'host' && each.PublishedPort,
+    )?.PublishedPort
+    return port === undefined
+      ? []
+      : [`    is unavailable while its task is replaced, unless another node has port ${port} free`]
+  }
   const heldRequestsNote = hasRoutes ? `; requests to its host names wait for up to ${HOLD_MS / 1000} s` : ''
   const shared = written.filter(name =>
     Services?.some(other => other !== spec && writableVolumesOf(other).includes(name)),
