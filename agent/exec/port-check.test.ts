@@ -10,6 +10,7 @@ import type { StartReport } from './controller.ts'
 import { EngineExecutor } from './engine-executor.ts'
 
 const OWN_ADDRESS = '10.0.0.5'
+const TWO_PORTS = [80, 81].map(targetPort => ({ publishedPort: 8000 + targetPort, targetPort }))
 
 interface Start {
   /** As `ADDRESS:PORT`. */
@@ -19,11 +20,16 @@ interface Start {
   readonly isUpdate?: boolean
   /** The open ports of the task that it replaces. */
   readonly old?: readonly number[]
+  /** The ports of the old task, if the update changes them. */
+  readonly oldPorts?: readonly Draft<PortConfig>[]
+  /** False: the task is only on its project's network. */
+  readonly isOnIngress?: boolean
   readonly labels?: Readonly<Record<string, string>>
 }
 
 /** Starts a task whose health check passes. @returns what has become of it after five minutes */
-async function start({ listens, ports = [{ targetPort: 80 }], isCompose, isUpdate, old, labels }: Start) {
+async function start({ listens, ports = [{ targetPort: 80 }], isCompose, isUpdate, old, labels, ...more }: Start) {
+  const { oldPorts = ports, isOnIngress = true } = more
   const [clock, fake] = [new FakeClock(), new FakeEngine()]
   fake.imageNames.add('app')
   const listeners = listens.map(each => ({ address: each.split(':')[0] ?? '', port: Number(each.split(':')[1]) }))
@@ -38,8 +44,10 @@ async function start({ listens, ports = [{ targetPort: 80 }], isCompose, isUpdat
     },
   })
   const table = make('NetworkTable', {
-    ...{ networkId: 'mesh', revision: 1, ingress: true },
-    services: [{ serviceId: 's', ports: ports.filter(each => each.publishMode !== 'host'), httpLabels: labels ?? {} }],
+    ...{ networkId: 'mesh', revision: 1, ingress: isOnIngress },
+    services: [
+      { serviceId: 's', ports: oldPorts.filter(each => each.publishMode !== 'host'), httpLabels: labels ?? {} },
+    ],
     endpoints: old === undefined ? [] : [{ taskId: 'old', serviceId: 's', slot: 1, address: '10.0.0.4', ready: true }],
   })
   executor.provide({ kind: 'network', value: table })
@@ -85,12 +93,31 @@ test('a healthy version that listens elsewhere fails its update, and says where'
 })
 
 test('a version on loopback also fails if the old task has stopped first, or another port is open', async () => {
-  const two = { ports: [{ targetPort: 80 }, { targetPort: 81 }], old: [80, 81] }
+  const two = { ports: TWO_PORTS, old: [80, 81] }
   for (const isCompose of [false, true]) {
     assert.match(await start({ isCompose, isUpdate: true, listens: ['127.0.0.1:80'] }), /^failed/)
     assert.match(await start({ isCompose, isUpdate: true, ...two, listens: ['127.0.0.1:80', '0.0.0.0:81'] }), /^failed/)
-    assert.equal(await start({ isCompose, isUpdate: true, ...two, listens: ['0.0.0.0:81'] }), 'running')
   }
+})
+
+test('a version may close one of two published ports as in Docker, but not under `shoal up`', async () => {
+  const update = { isUpdate: true, ports: TWO_PORTS, old: [80, 81], listens: ['0.0.0.0:81'] }
+  assert.equal(await start(update), 'running')
+  assert.match(await start({ ...update, isCompose: true }), /^failed: no connection to port 80 /)
+})
+
+test('a changed target port must answer if the old one did', async () => {
+  const ports = TWO_PORTS.with(1, { publishedPort: 8081, targetPort: 82 })
+  const update = { isCompose: true, isUpdate: true, ports, oldPorts: TWO_PORTS, old: [80, 81] }
+  assert.equal(await start({ ...update, listens: ['0.0.0.0:80', '0.0.0.0:82'] }), 'running')
+  assert.match(await start({ ...update, listens: ['0.0.0.0:80', '0.0.0.0:81'] }), /^failed: no connection to port 82 /)
+})
+
+test('a backend without declared ports fails its update if it listens for itself only', async () => {
+  const update = { isCompose: true, isUpdate: true, isOnIngress: false, ports: [], old: [7000] }
+  assert.match(await start({ ...update, listens: ['127.0.0.1:7000'] }), /^failed: no connection to port 7000 /)
+  for (const listens of [['0.0.0.0:7000'], ['127.0.0.1:7000', '0.0.0.0:7001'], ['127.0.0.1:7001'], []])
+    assert.equal(await start({ ...update, listens }), 'running')
 })
 
 test('a first task that does not answer runs as in Docker, but is overdue under `shoal up`', async () => {

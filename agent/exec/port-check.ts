@@ -56,7 +56,7 @@ export class PortCheck {
   readonly #tables: () => readonly NetworkTable[]
   readonly #timeoutMs: number
   readonly #open = new Set<number>()
-  #servedByOthers: readonly number[] | undefined
+  readonly #isServed = new Map<number, boolean>()
 
   /** @param tables the newest tables of this node's networks */
   constructor(task: Task, probe: PortProbe, tables: () => readonly NetworkTable[]) {
@@ -71,7 +71,9 @@ export class PortCheck {
     if (this.#timeoutMs === 0) return undefined
     const network = this.#network()
     const closed = await this.#closedToVisitors(network, container, signal)
-    return closed ?? (network && this.#closedUnlikeOthers(network, container, signal))
+    if (closed !== undefined || network === undefined) return closed
+    const moved = await this.#movedToLoopback(network, container, signal)
+    return moved ?? this.#closedUnlikeOthers(network, container, signal)
   }
 
   /**
@@ -89,9 +91,9 @@ export class PortCheck {
     const [isCompose, isUpdate] = [isComposeReplica(task), task.restart?.byUpdate === true]
     const isHeld = ingress?.service?.holdUntilMs !== undefined
     if (!isCompose && !isUpdate && !isHeld) return undefined
-    const [routed, published] = [routedPorts(ingress?.service), task.endpoint?.ports ?? []]
+    const [routed, published] = [routedPorts(task, ingress?.service), task.endpoint?.ports ?? []]
     const onHost = routed.length > 0 ? [] : tcpTargets(hostPorts(task))
-    const inMesh = routed.length > 0 ? routed : tcpTargets(published.filter(each => each.publishMode !== 'host'))
+    const inMesh = routed.length > 0 ? routed : tcpTargets(meshPorts(task))
     const ports = [...new Set([...(ingress === undefined ? [] : inMesh), ...onHost])]
     // The routes are not known yet.
     if (isCompose && ingress !== undefined && ingress.service === undefined)
@@ -118,28 +120,54 @@ export class PortCheck {
     signal: AbortSignal,
   ): Promise<ClosedPorts | undefined> {
     const task = this.#task
-    const others = network.table.endpoints.filter(
-      each => each.ready && each.serviceId === task.serviceId && each.taskId !== task.id,
-    )
+    const others = otherTasks(task, network.table)
     if (others.length === 0) return undefined
     const { declared, guessed } = candidatePorts(task, network, container)
-    const probed = others
-      .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
-      .slice(0, PROBED_TASKS_MAX)
-    const accepts = ({ address, address6 = '' }: NetworkEndpoint, port: number): Promise<boolean> =>
-      this.#probe.accepts(network.table.networkId, address || address6, port, signal)
-    const served = (this.#servedByOthers ??= await filterAsync([...new Set([...declared, ...guessed])], async port =>
-      (await Promise.all(probed.map(other => accepts(other, port)))).includes(true),
-    ))
+    const served = await this.#servedAmong([...declared, ...guessed], network, signal)
     const closed = await this.#closedAmong(served, network, signal)
     if (closed.length === 0) return undefined
     const listeners = await this.#listeners(container)
     const replaces = task.restart?.byUpdate === true || others.some(other => isPredecessor(other, task))
-    // A new version is free to give up a port that it has not declared, or one of several.
+    // A new version is free to give up a port that it has not declared, or one of several. But under `shoal up`, an
+    // address that stops answering fails the deployment.
     const ports = closed.filter(port => declared.includes(port))
-    const areRequired =
-      replaces && ports.length > 0 && (closed.length === served.length || isOnLoopback({ ports, listeners }))
+    const needsAll = network.table.ingress && isComposeReplica(task)
+    const isFault = needsAll || closed.length === served.length || isOnLoopback({ ports, listeners })
+    const areRequired = replaces && ports.length > 0 && isFault
     return { ports: areRequired ? ports : closed, listeners, timeoutMs: this.#timeoutMs, areRequired }
+  }
+
+  /** The ports, declared or not, that other tasks serve, if an update's task listens on nothing but loopback. */
+  async #movedToLoopback(
+    network: ProbedNetwork,
+    container: ContainerInspectResponse,
+    signal: AbortSignal,
+  ): Promise<ClosedPorts | undefined> {
+    if (network.table.ingress || this.#task.restart?.byUpdate !== true) return undefined
+    const listeners = await this.#listeners(container)
+    if (!listeners.every(({ address }) => isLoopback(address))) return undefined
+    const own = listeners.slice(0, NAMED_LISTENERS_MAX).map(({ port }) => port)
+    const ports = await this.#servedAmong(own, network, signal)
+    return ports.length === 0 ? undefined : { ports, listeners, timeoutMs: this.#timeoutMs, areRequired: true }
+  }
+
+  /** The ports whose connections another task of the service accepts. Each port is probed once. */
+  async #servedAmong(
+    ports: readonly number[],
+    { table, service }: ProbedNetwork,
+    signal: AbortSignal,
+  ): Promise<readonly number[]> {
+    const task = this.#task
+    const probed = otherTasks(task, table)
+      .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
+      .slice(0, PROBED_TASKS_MAX)
+    if (probed.length === 0) return []
+    return filterAsync([...new Set(ports)], async port => {
+      const accepts = ({ address, address6 = '' }: NetworkEndpoint): Promise<boolean> =>
+        this.#probe.accepts(table.networkId, address || address6, formerTarget(task, service, port), signal)
+      if (!this.#isServed.has(port)) this.#isServed.set(port, (await Promise.all(probed.map(accepts))).includes(true))
+      return this.#isServed.get(port) === true
+    })
   }
 
   /** The ingress network, or under `shoal up` any other, where a proxy may be the client. */
@@ -226,19 +254,31 @@ export function notListening({ ports, listeners, timeoutMs }: ClosedPorts): Shoa
  * Docker; `restart` is set on a task that replaces another.
  */
 function candidatePorts(
-  { restart }: Task,
+  task: Task,
   { table, service }: ProbedNetwork,
   container: ContainerInspectResponse,
 ): { readonly declared: readonly number[]; readonly guessed: readonly number[] } {
-  const routed = routedPorts(service)
-  if (routed.length > 0 || restart === undefined) return { declared: routed, guessed: [] }
-  if (table.ingress) return { declared: tcpTargets(service?.ports ?? []), guessed: [] }
+  const routed = routedPorts(task, service)
+  if (routed.length > 0 || task.restart === undefined) return { declared: routed, guessed: [] }
+  if (table.ingress) return { declared: tcpTargets(meshPorts(task)), guessed: [] }
   return { declared: exposedPorts(container), guessed: hasHealthCheck(container.Config) ? [] : USUAL_PORTS }
 }
 
-function routedPorts(service: NetworkService | undefined): readonly number[] {
+/** The task's own ports, since the table has those of the old tasks while an update changes them. */
+function meshPorts({ endpoint }: Task): NetworkService['ports'] {
+  return (endpoint?.ports ?? []).filter(({ publishMode }) => publishMode !== 'host')
+}
+
+/** The port on which the service's backends get the connections that the task will get on `port`. */
+function formerTarget(task: Task, service: NetworkService | undefined, port: number): number {
+  const published = meshPorts(task).find(({ protocol, targetPort }) => protocol === 'tcp' && targetPort === port)
+  const served = service?.ports.find(each => each.protocol === 'tcp' && each.publishedPort === published?.publishedPort)
+  return served?.targetPort ?? port
+}
+
+function routedPorts(task: Task, service: NetworkService | undefined): readonly number[] {
   if (service === undefined) return []
-  const read = orReason(() => readHttpRoutes(service.httpLabels, { ports: tcpTargets(service.ports) }))
+  const read = orReason(() => readHttpRoutes(service.httpLabels, { ports: tcpTargets(meshPorts(task)) }))
   if (typeof read === 'string') return []
   // The ingress itself answers a route in maintenance.
   return [...new Set(read.routes.flatMap(route => (middlewareNames(route).includes('maintenance') ? [] : route.port)))]
@@ -246,6 +286,10 @@ function routedPorts(service: NetworkService | undefined): readonly number[] {
 
 function tcpTargets(ports: NetworkService['ports']): readonly number[] {
   return [...new Set(ports.filter(({ protocol }) => protocol === 'tcp').map(({ targetPort }) => targetPort))]
+}
+
+function otherTasks({ id, serviceId }: Task, { endpoints }: NetworkTable): readonly NetworkEndpoint[] {
+  return endpoints.filter(each => each.ready && each.serviceId === serviceId && each.taskId !== id)
 }
 
 function isPredecessor(other: NetworkEndpoint, { slot, nodeId }: Task): boolean {

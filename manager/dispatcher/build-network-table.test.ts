@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
 import type { StoreObject, Task } from '../../src/api/generated/objects.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { buildSharedTable } from './build-network-table.ts'
 
@@ -75,6 +76,39 @@ test('the starting replicas of `shoal up` stand in while their service has no re
     endpoints.filter(({ standsIn }) => standsIn).map(({ taskId, ready }) => [taskId, ready]),
     [['2', false]],
   )
+})
+
+test('a changed target port takes effect once half of the ready tasks have it', async () => {
+  const endpoint = (targetPort: number) => ({ ports: [{ publishedPort: 8080, targetPort }] })
+  const served = async (targets: readonly number[], capability = CAPABILITY): Promise<string> => {
+    const networks = (host: number) => [{ networkId: 'net', addresses: [`10.0.0.${host}/24`] }]
+    const tasks = targets.map((target, at) => ({
+      ...({
+        id: `t${at}`,
+        serviceId: 's',
+        nodeId: 'n',
+        desiredState: 'running',
+        status: { state: 'running' },
+      } as const),
+      ...{ networks: networks(at + 1), endpoint: endpoint(target) },
+    }))
+    const { store } = await createTestStore({
+      objects: [
+        { network: { id: 'net', spec: { ingress: true } } },
+        { node: { id: 'n', description: { capability }, attachments: networks(9) } },
+        { service: { id: 's', endpoint: { ...endpoint(81), virtualIps: [{ networkId: 'net' }] } } },
+        ...tasks.map(task => ({ task })),
+      ],
+    })
+    const view = store.view()
+    const [service] = buildSharedTable(view, view.get('network', 'net') ?? assert.fail(), view.list('task')).services
+    return `${service?.ports[0]?.targetPort} at ${service?.backends.join(' ')}`
+  }
+  assert.equal(await served([80]), '80 at 10.0.0.1')
+  assert.equal(await served([80, 81, 80]), '80 at 10.0.0.1 10.0.0.3')
+  assert.equal(await served([80, 81]), '81 at 10.0.0.2')
+  assert.equal(await served([]), '81 at ')
+  assert.equal(await served([80], 9), '81 at 10.0.0.1')
 })
 
 test('the short name of a guest on a shared network is known only to its own stack', async () => {

@@ -1,6 +1,7 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
 import type { NetworkAttachmentConfig } from '../../src/api/generated/specs.ts'
+import { supports } from '../../src/api/swarm/capability.ts'
 import { holdUntilMs } from '../../src/api/swarm/http/held-requests.ts'
 import { readAffinityLabel, readEarlyNamesLabel } from '../../src/api/swarm/labels/network-labels.ts'
 import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
@@ -20,6 +21,7 @@ import type { StoreView } from '../store/object-store.ts'
 import { countedServices } from '../start-order/responders.ts'
 import { encryptionFor, networkEncryption } from './network-encryption.ts'
 import { groupOf, publicAliases, removedServices, withReach } from './network-services.ts'
+import { servedPorts } from './served-ports.ts'
 
 /** The part of the store that tables are built from. */
 export type NetworkObjects = Pick<
@@ -235,13 +237,21 @@ function servicesOf(
     const vip = service.endpoint?.virtualIps.find(candidate => candidate.networkId === network.id)
     const config = service.spec?.task?.networks.find(isThis) ?? service.spec?.networks.find(isThis)
     const name = service.spec?.annotations?.name ?? ''
+    const wanted = {
+      ports: network.spec?.ingress === true ? ingressPorts(service) : [],
+      backends: backends.get(service.id) ?? [],
+    }
+    const largest = servedPorts(wanted, id => view.get('task', id))
+    // Older nodes would wait for a new task to open the served ports.
+    const isServed = largest !== wanted && view.nodesOnNetwork(network.id).every(node => supports(node, 'served-ports'))
+    const served = isServed ? largest : wanted
     services.push({
       serviceId: service.id,
       name,
       virtualIp: withoutMask(vip?.address ?? ''),
       names: [...new Set([name, ...publicAliases(network, service.spec?.annotations, config?.aliases ?? [])])],
-      backends: (backends.get(service.id) ?? []).flatMap(({ address }) => (address === '' ? [] : [address])),
-      ports: network.spec?.ingress === true ? ingressPorts(service) : [],
+      backends: served.backends.flatMap(({ address }) => (address === '' ? [] : [address])),
+      ports: served.ports,
       hostIps: network.spec?.ingress === true ? ingressHostIps(service) : {},
       ...(network.spec?.ingress === true && ingressSources(service)),
       reaches: [],
@@ -249,7 +259,7 @@ function servicesOf(
       ...(network.spec?.ingress === true && routingOf(view, service, routes, !backends.get(service.id)?.length)),
       ...(counted?.has(service.id) && { countsResponses: true }),
       ...(vip?.address6 === undefined ? {} : { virtualIp6: withoutMask(vip.address6) }),
-      backends6: (backends.get(service.id) ?? []).flatMap(({ address6 }) => address6 ?? []),
+      backends6: served.backends.flatMap(({ address6 }) => address6 ?? []),
       ...groupOf(service.spec?.annotations),
       ...(orReason(() => readAffinityLabel(service.spec)) === true ? { clientAffinity: true } : {}),
     })

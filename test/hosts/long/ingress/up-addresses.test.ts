@@ -1,6 +1,7 @@
 /** "Is up" is an observation: `shoal up` has requests sent along its addresses, and they decide the stored outcome. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { dispose } from '../../../support/dispose.ts'
 import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
 import { Lab } from '../../../support/lab.ts'
@@ -69,18 +70,49 @@ describe('addresses', { concurrency: 4 }, () => {
     assert.equal(await outcomesOf(project, 'mute'), 'succeeded failed succeeded')
   })
 
-  test('a port that has answered must go on answering, and so must the task of a guarded route', async () => {
+  test('the task of a guarded route must answer', async () => {
     const project = new LabProject(lab, 'moved')
-    const deploy = async (target: number, port: number, status: number): Promise<string> => {
-      const guarded = routed('moved.test', { port, allow: '10.99.0.2' })
-      project.save({
-        services: { web: { ...SERVER, ports: ['8070:80', `8071:${target}`] }, office: { ...SERVER, ...guarded } },
-      })
+    const deploy = async (port: number, status: number): Promise<string> => {
+      project.save({ services: { office: { ...SERVER, ...routed('moved.test', { port, allow: '10.99.0.2' }) } } })
+      return project.run('up -q', status)
+    }
+    await deploy(80, 0)
+    assert.match(await deploy(81, 1), /its task refuses connections on port 81[^]*rolled back to revision 1/)
+  })
+
+  test('a mistyped target port fails no request, and neither does a port that moves with its server', async t => {
+    const project = new LabProject(lab, 'typo')
+    const deploy = async (listens: number, target: number, status: number): Promise<string> => {
+      const labels = { 'shoal.update.listen-timeout': '5s' }
+      const command = ['sh', '-c', `echo ok >/index.html; httpd -p 90; exec httpd -f -p ${listens}`]
+      const web = {
+        ...SERVER,
+        command,
+        ports: ['8070:90', `8071:${target}`],
+        deploy: { ...QUICK, replicas: 2, labels },
+      }
+      project.save({ services: { web } })
       return project.run('up -q', status)
     }
     await deploy(80, 80, 0)
-    assert.match(await deploy(81, 80, 1), /moved_web does not answer on port 8071[^]*rolled back to revision 1/)
-    assert.match(await deploy(80, 81, 1), /its task refuses connections on port 81[^]*rolled back to revision 3/)
+    const answers: string[] = []
+    const traffic = new AbortController()
+    const requests = (async () => {
+      while (!traffic.signal.aborted) {
+        const { stdout, stderr } = await lab.lab('client', 'curl', '-sS', '-m', '20', 'http://10.99.0.2:8071/')
+        answers.push(`${stdout}${stderr}`.trim())
+        await sleep(100)
+      }
+    })()
+    try {
+      assert.match(await deploy(80, 81, 1), /no connection to port 81[^]*rolled back to revision 1/)
+      assert.match(await deploy(81, 81, 0), /typo is up/)
+    } finally {
+      traffic.abort()
+      await requests
+    }
+    t.diagnostic(`${answers.length} requests`)
+    assert.deepEqual([...new Set(answers)], ['ok'])
   })
 
   test('a detached deployment fails without its client, and recovers once the address answers', async () => {
