@@ -47,7 +47,8 @@ test('an impossible placement fails the deployment, and leaves the old tasks alo
 test('a change of a node names what would have nowhere to go, and a drain can be awaited', async () => {
   const project = new LabProject(lab, 'held')
   const deploy = { ...QUICK, placement: { constraints: ['node.labels.disk==ssd'] } }
-  project.save({ services: { web: { ...SLEEPER, ports: [{ target: 80, published: 8090, mode: 'host' }], deploy } } })
+  const ports = [{ target: 80, published: 8090, mode: 'host' }]
+  project.save({ services: { web: { ...SLEEPER, command: 'httpd -f', ports, deploy } } })
   await project.run('node update --label-add disk=ssd h2')
   await project.run('up -q --detach')
   const isOn = async (host: string): Promise<unknown> =>
