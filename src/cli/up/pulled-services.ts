@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { configFolder } from '../../client/config-folder.ts'
 import { createSha256 } from '../../system/sha256.ts'
@@ -24,9 +24,14 @@ export class PulledServices {
     return existsSync(join(this.#folder, service))
   }
 
-  add(service: string): void {
+  /** Whether the new image comes from `compose build`. An empty marker, of an earlier version, counts as one. */
+  isBuilt(service: string): boolean {
+    return this.has(service) && readFileSync(join(this.#folder, service), 'utf8') !== 'pull'
+  }
+
+  add(service: string, origin: 'pull' | 'build'): void {
     mkdirSync(this.#folder, { recursive: true })
-    writeFileSync(join(this.#folder, service), '')
+    writeFileSync(join(this.#folder, service), origin)
   }
 
   delete(services: readonly string[]): void {

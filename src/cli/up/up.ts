@@ -8,6 +8,7 @@ import type { StackCommit, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { nameInStack } from '../../api/swarm/stack.ts'
 import { abortable } from '../../base/async/abort.ts'
+import { parseGoBoolean } from '../../base/text/parse-values.ts'
 import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Omitted } from '../../compose/load/read-file.ts'
 import type { StackModel } from '../../compose/model.ts'
@@ -40,6 +41,7 @@ import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './chec
 import { COMPOSE_FLAGS, IGNORED_OUTPUT_FLAG, TIMEOUT_FLAG } from './compose-flags.ts'
 import { unsupportedWarnings } from './compose-settings.ts'
 import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
+import { withExistingImages } from './existing-images.ts'
 import {
   awaitCertificates,
   hostOf,
@@ -67,6 +69,13 @@ const PULL_FLAG: Flag<boolean | 'never'> = {
   rule: 'always, missing or never',
 }
 
+/** Without `--build`, `shoal up` builds whatever has its sources. `shoal compose up` defaults to false. */
+const BUILD_FLAG: Flag<boolean | undefined> = {
+  ...toggle('Build the services that have both image and build, even if the image exists', { isHidden: true }),
+  read: parseGoBoolean,
+  initial: undefined,
+}
+
 export const UP_FLAGS = {
   ...STACK_FILE_FLAGS,
   ...PAUSE_FLAG,
@@ -83,7 +92,7 @@ export const UP_FLAGS = {
   }),
   ...{ 'no-color': IGNORED_OUTPUT_FLAG, 'no-log-prefix': IGNORED_OUTPUT_FLAG, 'quiet-pull': IGNORED_OUTPUT_FLAG },
   'acme-directory': HTTP_FLAGS['acme-directory'],
-  build: toggle('Accepted as by Compose: what has changed is always built', { isHidden: true, initial: true }),
+  build: BUILD_FLAG,
   'compose-file': texts('The same as --file', { short: 'c', isHidden: true }),
   detach: toggle('Exit once the cluster has the deployment, which it rolls back if it fails', { short: 'd' }),
   'dry-run': toggle('Build and show the plan, but deploy nothing (exit status 2 if there are changes)'),
@@ -95,7 +104,7 @@ export const UP_FLAGS = {
   host: texts("Serve a service under this host name, also in later deployments; 'none' removes it", {
     value: '[service=]name[:port]',
   }),
-  'no-build': toggle('Fail if a service would be built', { isHidden: true }),
+  'no-build': toggle('Use existing images, and fail if a service would be built', { isHidden: true }),
   'no-cache': toggle('Build without the cache'),
   'no-deps': toggle('Deploy only the named services, and not those that they depend on'),
   'no-backup': toggle('Do not back the stack up before a migration, or a new image of a database'),
@@ -121,6 +130,8 @@ export const UP_FLAGS = {
     short: 'y',
   }),
 }
+/** The flags of `shoal compose up`, which follows `pull_policy` unless it gets `--build`. */
+export const COMPOSE_UP_FLAGS = { ...UP_FLAGS, build: { ...BUILD_FLAG, initial: false, isHidden: false } }
 export type UpFlags = FlagValues<typeof UP_FLAGS>
 
 /** The flags of `up`, and the services named on the command line. An empty list means all services. */
@@ -161,6 +172,8 @@ interface Deployment extends Awaited<ReturnType<typeof loadModel>> {
   readonly isPreview: boolean
   /** Whether the stack comes from the user's working folder, and is neither a preview nor a followed commit. */
   readonly isWorkingCopy: boolean
+  /** Only a working copy deploys what `compose pull` and `compose build` have found. */
+  readonly pulled: PulledServices | undefined
 }
 
 export const UP = command({
@@ -176,7 +189,7 @@ export const UP = command({
     const flags = { ...rawFlags, detach: rawFlags.detach && !rawFlags.wait, services }
     if (services.length > 0 && flags.preview !== undefined)
       throw badUsage('--preview deploys the whole file: name no services')
-    if (!flags.build) throw badUsage('--build=false is not possible: shoal stack deploy uses existing images')
+    if (flags.build === true && flags['no-build']) throw badUsage('--build cannot be combined with --no-build')
     if (flags['acme-directory'] !== undefined) authorityLabels(flags['acme-directory'])
     if (readPreviewFlags(flags) !== undefined && flags.push)
       throw badUsage("--push: a preview's images stay in the cluster")
@@ -209,7 +222,7 @@ export const UP = command({
 
 export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
   const deployment = await loadDeployment(cluster, source, flags, checkout)
-  const { context, stack, model, start, ingress, info, isPreview } = deployment
+  const { context, stack, model, start, ingress, info, pulled, isPreview } = deployment
   const isDryRun = flags['dry-run']
 
   const [project, origin] = await readProjectAndOrigin(deployment)
@@ -222,8 +235,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
     isAgreed: flags.yes,
   })
 
-  const pulled = deployment.isWorkingCopy ? new PulledServices(cluster) : undefined
-  const built = await build(deployment, project, pulled)
+  const built = await build(deployment, project)
   const commit = checkout && { ...checkout.commit, Inputs: checkBuilt?.(built) }
 
   warnOfInactiveServices(deployment)
@@ -251,15 +263,35 @@ async function loadDeployment(
   const { context } = cluster
   const loadContext = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
   const loaded = await loadModel({ ...cluster, context: loadContext }, source, flags)
-  const { stack, model, start, variables, settings } = loaded
+  const { stack, start, variables, settings } = loaded
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
-  printWarnings(context, [...source.warnings, ...model.warnings, ...unsupportedWarnings(settings, variables)])
-  const selected = servicesToDeploy({ stack, model }, start.services, flags)
+  printWarnings(context, [...source.warnings, ...loaded.model.warnings, ...unsupportedWarnings(settings, variables)])
   const isPreview = flags.preview !== undefined
   const isWorkingCopy = !isPreview && checkout === undefined
   if (isWorkingCopy && loaded.followWarning !== undefined) printError(context, loaded.followWarning)
-  return { ...loaded, context, source, flags, checkout, selected, isPreview, isWorkingCopy }
+  const pulled = isWorkingCopy ? new PulledServices(cluster) : undefined
+  const model = await chooseBuilds({ ...loaded, context, flags, pulled })
+  const selected = servicesToDeploy({ stack, model }, start.services, flags)
+  return { ...loaded, model, context, source, flags, checkout, selected, isPreview, isWorkingCopy, pulled }
+}
+
+/** Returns the model without the builds that an existing image replaces. */
+async function chooseBuilds(
+  deployment: Pick<Deployment, 'context' | 'stack' | 'model' | 'start' | 'flags' | 'pulled'>,
+): Promise<StackModel> {
+  const { context, stack, model, start, flags, pulled } = deployment
+  if (flags.build === true || !Object.values(model.services).some(({ build, image }) => build && image)) return model
+  const asksForBuild = flags['no-cache'] || flags.push || flags.preview !== undefined
+  return reconnecting(context, async () =>
+    withExistingImages(context, stack, model, {
+      followsPullPolicy: flags['no-build'] || (flags.build === false && !asksForBuild),
+      pull: flags.pull,
+      withRegistryAuth: flags['with-registry-auth'],
+      running: start.services,
+      pulled,
+    }),
+  )
 }
 
 async function readProjectAndOrigin(deployment: Deployment) {
@@ -280,8 +312,8 @@ async function readProjectAndOrigin(deployment: Deployment) {
 }
 
 /** Builds the images, and returns a request that deploys every service of the project. */
-async function build(deployment: Deployment, project: Project, pulled?: PulledServices): Promise<StackRequest> {
-  const { context, source, flags, start, isPreview } = deployment
+async function build(deployment: Deployment, project: Project): Promise<StackRequest> {
+  const { context, source, flags, start, pulled, isPreview } = deployment
   const named = namedServices(deployment)
   return makeRequest(context, project, start.services, {
     quiet: flags.quiet || flags['quiet-build'],

@@ -4,10 +4,11 @@ export const COMPOSE_ENTRIES: readonly Entry[] = [
   {
     names: ['compose up'],
     summary: "Build and deploy this folder's stack, as 'shoal up' does",
-    load: async () => ({
-      ...(await import('../../up/up.ts')).UP,
-      examples: ['shoal compose up', 'shoal compose up web'],
-    }),
+    load: async () => {
+      const { UP, COMPOSE_UP_FLAGS: flags } = await import('../../up/up.ts')
+      const note = "Unlike 'shoal up', it builds a service that has both image and build only as pull_policy says."
+      return { ...UP, flags, note, examples: ['shoal compose up', 'shoal compose up --build web'] }
+    },
   },
   {
     names: ['compose down'],
@@ -128,8 +129,11 @@ export const COMPOSE_ENTRIES: readonly Entry[] = [
     names: ['compose create'],
     summary: "Deploy services without starting them, as 'up --no-start' does",
     load: async () => {
-      const { UP, UP_FLAGS } = await import('../../up/up.ts')
-      const flags = { ...UP_FLAGS, 'no-start': { ...UP_FLAGS['no-start'], initial: true, isHidden: true } }
+      const { UP, COMPOSE_UP_FLAGS } = await import('../../up/up.ts')
+      const flags = {
+        ...COMPOSE_UP_FLAGS,
+        'no-start': { ...COMPOSE_UP_FLAGS['no-start'], initial: true, isHidden: true },
+      }
       return { ...UP, flags, examples: ['shoal compose create'] }
     },
   },

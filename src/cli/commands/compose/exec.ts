@@ -147,7 +147,7 @@ export const COMPOSE_CP = command({
  */
 async function deployStopped(folder: FolderStack, name: string, flags: FolderFlags): Promise<Service> {
   const { context, stack } = folder
-  const options = { ...flags, build: true, pull: false, 'no-recreate': true, startsDependenciesOnly: true }
+  const options = { build: false, ...flags, pull: false, 'no-recreate': true, startsDependenciesOnly: true }
   await delegate(
     changedContext(context, { stdout: context.stderr }),
     (await import('../../up/up.ts')).UP,

@@ -15,11 +15,13 @@ import { imageIn } from '../../stack/pin-request.ts'
 import { withImageNames } from '../../stack/project.ts'
 import { nameInFile, stackServices } from '../../stack/stack-services.ts'
 import { changedContext, openCluster } from '../../up/connection.ts'
+import { withExistingImages } from '../../up/existing-images.ts'
 import { buildProject } from '../../up/make-request.ts'
 import { PulledServices } from '../../up/pulled-services.ts'
 import { selectServices } from '../../up/select-services.ts'
 import { FOLDER_FLAGS, loadFolder, type FolderFlags, type FolderStack } from './folder-stack.ts'
 
+const IS_BUILT = 'skipped, since it is built'
 const INCLUDE_DEPS = toggle('Also use the services that the named ones depend on')
 const QUIET = toggle('Do not show progress', { short: 'q' })
 
@@ -31,7 +33,7 @@ export const COMPOSE_PULL = command({
   flags: {
     ...FOLDER_FLAGS,
     ...unsupported({ policy: 'leave it out, or set pull_policy in the file' }),
-    'ignore-buildable': toggle('Accepted as by Compose: images with a build are never pulled', { isHidden: true }),
+    'ignore-buildable': toggle('Skip the images that the file can build'),
     'ignore-pull-failures': toggle('Exit with status 0 even if an image is not found'),
     'include-deps': INCLUDE_DEPS,
     quiet: QUIET,
@@ -45,14 +47,22 @@ export const COMPOSE_PULL = command({
     const [deployed, pulled] = [await stackServices(context, stack), new PulledServices(cluster)]
     const check = async (name: string): Promise<string> => {
       const { image = '', pull_policy: policy } = services[name] ?? {}
-      if (Object.values(services).some(each => each.build && each.image === image)) return 'skipped, since it is built'
+      const isBuildable = Object.values(services).some(each => each.build && each.image === image)
+      const mayBePublished = Object.values(model.services).some(
+        each => each.build && each.image === image && each.pull_policy !== 'build',
+      )
+      if (isBuildable && (flags['ignore-buildable'] || !mayBePublished)) return IS_BUILT
       if (policy === 'never') return 'skipped, since its pull_policy is never'
-      const found = await context.api().json('GET', `/distribution/${image}/json`, await registryAuth(context, image))
+      const auth = await registryAuth(context, image)
+      const found = await (isBuildable
+        ? describeImage(context, image, auth)
+        : context.api().json('GET', `/distribution/${image}/json`, auth))
+      if (found === undefined) return IS_BUILT
       const fullName = `${stack}_${clusterKey(stack, name)}`
       const running = deployed.find(({ Spec }) => Spec?.Name === fullName)
       if (imageIn(running?.Spec).digest === found.Descriptor?.digest) return `${image} is up to date`
-      pulled.add(fullName)
-      return `the next shoal up deploys the current ${image}`
+      pulled.add(fullName, 'pull')
+      return `the next ${isBuildable ? 'shoal compose up' : 'shoal up'} deploys the current ${image}`
     }
     const report = (name: string): Promise<void> =>
       check(name).then(
@@ -93,7 +103,7 @@ export const COMPOSE_BUILD = command({
     const built = await buildProject(cluster.context, { stack, model }, { ...flags, noCache: flags['no-cache'] })
     const pulled = new PulledServices(cluster)
     for (const [name, { image = '' }] of Object.entries(model.services))
-      if (built.has(image)) pulled.add(`${stack}_${clusterKey(stack, name)}`)
+      if (built.has(image)) pulled.add(`${stack}_${clusterKey(stack, name)}`, 'build')
     if (!flags.quiet)
       print(
         baseContext,
@@ -133,13 +143,9 @@ export async function newerImage(
   const inFile = folder.project && withImageNames(stack, folder.project.model).services[name]?.image
   if (!mayHaveNewImage && (inFile === undefined || inFile === Labels?.[IMAGE_LABEL])) return undefined
   const { model } = await loadFolder(context, flags, { services: [name], omitsData: false })
-  const image = await prepareImage(
-    changedContext(context, { stdout: context.stderr }),
-    stack,
-    withImageNames(stack, model),
-    name,
-    flags,
-  )
+  const options = { followsPullPolicy: true, pull: false, withRegistryAuth: true, running: folder.services, pulled }
+  const chosen = flags.build ? withImageNames(stack, model) : await withExistingImages(context, stack, model, options)
+  const image = await prepareImage(changedContext(context, { stdout: context.stderr }), stack, chosen, name, flags)
   return image === TaskTemplate?.ContainerSpec?.Image ? undefined : image
 }
 

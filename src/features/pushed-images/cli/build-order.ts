@@ -53,7 +53,7 @@ export function imageKey(name: string): string | undefined {
 }
 
 /** Finds possible image references in a build's Dockerfile and named contexts. A false positive only costs time. */
-function referencedImages(build: StackBuild): readonly string[] {
+export function referencedImages(build: StackBuild): readonly string[] {
   const text = readDockerfile(build)
     .replace(/^\uFEFF/, '')
     .replace(/\\[ \t]*\r?\n/g, ' ')

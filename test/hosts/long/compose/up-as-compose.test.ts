@@ -63,7 +63,7 @@ class Side {
   }
 
   async up(): Promise<Output> {
-    if (this.isCluster) return this.compose('up', '--quiet')
+    if (this.isCluster) return this.compose('up', '--build', '--quiet')
     // With `up --build`, Compose leaves a service on the old image that spells the name of a built one differently.
     const built = await this.compose('build')
     return built.status === 0 ? this.compose('up', '--detach') : built
