@@ -17,6 +17,8 @@ import { ContainerProcesses } from './container/run/container-processes.ts'
 import { ContainerRoots } from './container/run/container-roots.ts'
 import { ContainerRunner } from './container/run/container-runner.ts'
 import { HealthMonitor } from './container/run/health-monitor.ts'
+import { DatabaseGuard } from './container/database-guard.ts'
+import { readProcessActivity } from './container/process-activity.ts'
 import { Lifecycle } from './container/run/lifecycle.ts'
 import { LocalExecs } from './container/run/local-execs.ts'
 import { taskLogOf } from './container/run/container-log-config.ts'
@@ -192,9 +194,18 @@ function createLifecycle(
     onCheck: options.onHealthCheck,
     probe: (container, command, signal) => execs.run(container, command, signal),
   })
+  const databases = new DatabaseGuard({
+    table,
+    imageConfigOf: id => images.find(id)?.file.config,
+    commandLinesIn: async container => {
+      const activity = await readProcessActivity(kernel.cgroups.pids(runner.cgroupPath(container)))
+      return [...activity.values()].map(({ command }) => command)
+    },
+  })
   const lifecycle = new Lifecycle({
     runner,
     health,
+    databases,
     logs,
     table,
     volumes,

@@ -167,7 +167,7 @@ export class ContainerController implements Controller {
     const { State: state, NetworkSettings: network } = container
     const warning =
       state?.Running === true ? (anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning) : undefined
-    const database = serverIn(container)?.name
+    const database = serverIn(container, this.#task.spec?.container)?.name
     return {
       ...(database !== undefined && { database }),
       ...(warning !== undefined && { warning }),

@@ -23,8 +23,8 @@ const IDLE_MS = 60_000
 const LOOPBACK_SHARE = 1 / 4
 /** I/O bytes per sample from which a server counts as busy: more than serving and logging a health check takes. */
 const BUSY_BYTES = { disk: 2 ** 19, all: 2 ** 23 }
-/** The official images' script, which creates the data with a temporary server and then becomes the real one. */
-const SETUP_SCRIPT = /^\S*sh \S*docker-entrypoint\.sh /
+/** The scripts of the official images and of Bitnami's, which create the data with a temporary server. */
+const SETUP_SCRIPT = /^\S*sh \S*(docker-entrypoint|\/setup)\.sh /
 
 export interface Initialization {
   readonly task: Task
@@ -102,8 +102,8 @@ async function databaseObstacle(
   container: ContainerInspectResponse,
 ): Promise<Obstacle | undefined> {
   const [ports, timeoutMs] = [exposedPorts(container), updateLabelsOf(task.serviceAnnotations).listenTimeoutMs]
-  if (ports.length === 0 || timeoutMs === 0 || !isStatefulReplica(task) || serverIn(container) === undefined)
-    return undefined
+  if (ports.length === 0 || timeoutMs === 0 || !isStatefulReplica(task)) return undefined
+  if (serverIn(container, task.spec?.container) === undefined) return undefined
   const { listeners } = await readSockets(container.State?.Pid ?? 0)
   if (listeners.some(({ address }) => !isLoopback(address))) return undefined
   const processes = [...(await readActivity(container.Id ?? '')).values()]

@@ -26,6 +26,20 @@ test('a server is recognised by its image, its command or the image that it was 
   for (const [at, server] of servers.entries()) assert.equal(server?.isServer, true, `case ${at}`)
 })
 
+test('a server is recognised when a script starts it', () => {
+  const overrides = { entrypoint: [], args: [] }
+  const bitnami = '/opt/bitnami/scripts/postgresql'
+  const servers = [
+    find('linuxserver/mariadb', '', '/config', { entrypoint: ['/init'], overrides }),
+    find('redis/redis-stack', '/entrypoint.sh', '/data', { overrides }),
+    find('shop_db', `${bitnami}/run.sh`, '/bitnami/postgresql', { entrypoint: [`${bitnami}/entrypoint.sh`] }),
+    find('bitnami/redis', '/opt/bitnami/scripts/redis/run.sh --maxmemory 1g', '/bitnami/redis/data'),
+    find('redis', '/etc/redis.conf', '/data', { entrypoint: ['docker-entrypoint.sh'] }),
+    find('supabase/postgres', 'postgres -D /etc/postgresql', PG, { env: [`PGDATA=${PG}`] }),
+  ]
+  for (const [at, server] of servers.entries()) assert.equal(server?.isServer, true, `case ${at}`)
+})
+
 test("clients and backup tools on a database's files are no servers", () => {
   const clients = [
     find('postgres', 'psql -U postgres', PG),
@@ -35,6 +49,11 @@ test("clients and backup tools on a database's files are no servers", () => {
     find('postgres', '/backup.sh postgres', PG, OFFICIAL),
     find('postgres', '-U postgres', PG, { entrypoint: ['psql'] }),
     find('pgbackrest', '', PG),
+    find('shop_backup', '/backup.sh', PG, { ...OFFICIAL, overrides: { entrypoint: [], args: [] } }),
+    find('linuxserver/mariadb', 'sh', '/config', {
+      entrypoint: ['/init'],
+      overrides: { entrypoint: [], args: ['sh'] },
+    }),
   ]
   for (const [at, client] of clients.entries()) assert.equal(client?.isServer, false, `case ${at}`)
 })

@@ -32,7 +32,8 @@ const PRODUCTS: readonly Product[] = [
     server: /^(postgres|postmaster)$/,
     folders: ['/var/lib/postgresql/data', '/bitnami/postgresql/data', '/home/postgres/pgdata/data'],
     ownTarget: /^\/(var\/lib|bitnami)\/(postgresql|pgsql)(\/\d+)?(\/(data|docker|main))?$/,
-    folderSetting: / (?:-D ?|PGDATA=)(\/\S+)/,
+    // -D may name the folder of the configuration instead.
+    folderSetting: / (?:-D ?|PGDATA=)(?!\/etc\/)(\/\S+)/,
   },
   {
     name: 'MySQL or MariaDB',
@@ -82,6 +83,8 @@ const PRODUCTS: readonly Product[] = [
 
 /** Programs and keywords that run the rest of their command line. */
 const WRAPPER = /^(?:exec|env|then|tini|dumb-init|(?:ba|da|a)?sh)$|entrypoint/
+/** A start script in a folder named after its product, as in Bitnami's images and those built from them. */
+const START_SCRIPT = /\/scripts\/([\w-]+)\/run\.sh(?= |$)/
 /** With these options, a server's program opens no data. */
 const WITHOUT_DATA = / (--version|-V|--help|--sentinel)( |$)/
 
@@ -99,11 +102,16 @@ export interface WritableMount {
   readonly subpath: string
 }
 
-/** A container, or a service's template for one, which lacks the image's own command and variables. */
-export interface Workload<M extends WritableMount> {
-  readonly image: string
+export interface Command {
   readonly entrypoint: readonly string[]
   readonly args: readonly string[]
+}
+
+/** A container, or a service's template for one, which lacks the image's own command and variables. */
+export interface Workload<M extends WritableMount> extends Command {
+  readonly image: string
+  /** For a container: the parts of its command that are not the image's own. */
+  readonly overrides?: Command | undefined
   readonly env: readonly string[]
   readonly hostname: string
   readonly mounts: readonly M[]
@@ -128,25 +136,47 @@ export function databaseOf<M extends WritableMount>(workload: Workload<M>): Data
   const command = ['', ...entrypoint, ...args].join(' ').replace(/["']/g, '')
   // Options alone, such as `-U postgres`, go to the image's entrypoint and name no program.
   const programs = entrypoint.length === 0 && args[0]?.startsWith('-') ? [] : programsIn(command)
-  const byCommand = PRODUCTS.find(({ name, server }) => name === reported || programs.some(each => server.test(each)))
+  const byCommand =
+    PRODUCTS.find(({ name, server }) => name === reported || programs.some(each => server.test(each))) ??
+    productOfImage(START_SCRIPT.exec(command)?.[1] ?? '')
   const byImage = productOfImage(image)
   // Trust `imageVariable` only with the official entrypoint. A template has only the user's variables, and a shared
   // env_file may give REDIS_VERSION to every service.
-  const hasOfficialEntrypoint = /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
-  const byBaseImage = PRODUCTS.find(each => hasOfficialEntrypoint && env.some(entry => each.imageVariable?.test(entry)))
+  const byBaseImage = hasOfficialEntrypoint(workload)
+    ? PRODUCTS.find(each => env.some(entry => each.imageVariable?.test(entry)))
+    : undefined
   const product =
     byCommand ?? byImage ?? byBaseImage ?? PRODUCTS.find(each => distinctiveTargetsOf(each, mounts).length > 0)
   const data = product && locateData(product, workload, command)
   if (product === undefined || data === undefined) return undefined
-  // The official entrypoints pass a command that begins with an option to the server.
-  const runsDefaultCommand = (entrypoint.length === 0 || hasOfficialEntrypoint) && (args[0] ?? '-').startsWith('-')
-  const runsImageServer = (byImage ?? byBaseImage) !== undefined && runsDefaultCommand && !WITHOUT_DATA.test(command)
+  // A product's image starts its server, by whatever script. An image built from it may have another purpose.
+  const isDefault =
+    byImage === undefined
+      ? byBaseImage !== undefined && runsDefaultCommand(workload)
+      : runsDefaultCommand(workload.overrides ?? workload)
+  const runsImageServer = isDefault && !WITHOUT_DATA.test(command)
   return { name: product.name, ...data, isServer: byCommand !== undefined || runsImageServer }
+}
+
+function hasOfficialEntrypoint({ entrypoint }: Command): boolean {
+  return /docker-entrypoint\.sh$/.test(entrypoint.at(-1) ?? '')
+}
+
+/** The official entrypoints pass a command that begins with an option or a configuration file to the server. */
+function runsDefaultCommand(command: Command): boolean {
+  return (
+    (command.entrypoint.length === 0 || hasOfficialEntrypoint(command)) && /^-|\.conf$/.test(command.args[0] ?? '-')
+  )
 }
 
 /** If the program is a database server, the database's name, such as "PostgreSQL". */
 export function databaseOfProgram(path: string): string | undefined {
   return PRODUCTS.find(({ server }) => server.test(path.slice(path.lastIndexOf('/') + 1)))?.name
+}
+
+/** Whether the command line of a process is that of this database's server, which may itself be a shell script. */
+export function isServerProcess(commandLine: string, database: string): boolean {
+  return programsIn(commandLine).some(program => databaseOfProgram(program) === database)
 }
 
 export function isDatabaseImage(image: string): boolean {

@@ -9,7 +9,7 @@ import type { Launched } from '../../runtime/launcher.ts'
 import type { ExitStatus } from '../../runtime/monitor-process.ts'
 import type { Snapshotter } from '../../snapshot/snapshotter.ts'
 import type { LocalVolumes } from '../../volume/local-volumes.ts'
-import { DatabaseGuard } from '../database-guard.ts'
+import type { DatabaseGuard } from '../database-guard.ts'
 import type { Container } from '../record/container.ts'
 import type { ContainerLogs } from './container-logs.ts'
 import { isActive, isUp } from '../record/container-record.ts'
@@ -35,6 +35,7 @@ export interface LifecycleOptions {
   readonly kernel: Kernel
   readonly runner: ContainerRunner
   readonly health: HealthMonitor
+  readonly databases: DatabaseGuard
   readonly events: EventLog
   readonly clock: Clock
   readonly logger: Logger
@@ -47,7 +48,6 @@ export class Lifecycle {
   readonly runner: ContainerRunner
   readonly #options: LifecycleOptions
   readonly #endings: StartLimiter
-  readonly #databases: DatabaseGuard
   #stopping = false
   #isGoingDown = false
   /** Containers that endWithMachine() is stopping. */
@@ -57,7 +57,6 @@ export class Lifecycle {
     this.runner = options.runner
     this.#options = options
     this.#endings = new StartLimiter(options.clock, ENDINGS_AT_ONCE)
-    this.#databases = new DatabaseGuard(options.table)
   }
 
   publish(container: Container, action: string, more: Readonly<Record<string, string>> = {}): void {
@@ -270,7 +269,7 @@ export class Lifecycle {
 
   async #startLocked(container: Container): Promise<void> {
     try {
-      const launched = await this.#databases.admit(container.record, () => this.runner.start(container))
+      const launched = await this.#options.databases.admit(container.record, () => this.runner.start(container))
       this.#watch(container, launched)
     } catch (error) {
       // A failed first start has no exit to report; its caller gets the error.
