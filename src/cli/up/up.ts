@@ -24,6 +24,7 @@ import { command } from '../command/command.ts'
 import { count, text, texts, toggle, unsupported, type Flag, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { asStopped, isStopped } from '../service/stopped.ts'
+import { planRequest } from '../stack/deploy-to-shoal.ts'
 import {
   PAUSE_FLAG,
   printWarnings,
@@ -54,7 +55,8 @@ import {
 import { makeRequest, readDeployedConstraints } from './make-request.ts'
 import { lackOfAnswers, observedText, observeNow, observeOverHttps, reservations } from './observations.ts'
 import { PulledServices } from './pulled-services.ts'
-import { rollOut, type Outcome } from './roll-out.ts'
+import { withPreStartReruns } from './rerun-pre-start.ts'
+import { rollOut, type Outcome, type RollOutOptions } from './roll-out.ts'
 import { servicesToDeploy, selectServices, withFlags } from './select-services.ts'
 import { findSource, loadWithNamedServices, loadOptionsOf, type Source } from './source.ts'
 import { readState, type StackState } from './stack-state.ts'
@@ -362,7 +364,7 @@ function applyServiceFlags(deployment: Deployment, request: StackRequest, ingres
 /** Shows the plan and, unless this is a dry run, rolls it out. */
 async function deploy(deployment: Deployment, project: Project, request: StackRequest): Promise<Outcome> {
   const { context, flags, checkout, stack, start, variables, omitted, settings, isPreview } = deployment
-  return rollOut(context, project, request, start, {
+  const options: RollOutOptions = {
     quiet: flags.quiet,
     withRegistryAuth: flags['with-registry-auth'],
     unselected: request.SkippedServices ?? [],
@@ -381,9 +383,13 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
     waitTimeoutMs: (flags['wait-timeout'] ?? 0) * 1000,
     skipsBackup: flags['no-backup'],
     rollback: !flags['no-rollback'],
-  }).catch((error: unknown) => {
+  }
+  try {
+    const plan = async () => reconnecting(context, async () => planRequest(context, stack, request, options))
+    return await rollOut(context, project, await withPreStartReruns(request, start.services, plan), start, options)
+  } catch (error) {
     throw toComposeError(withPortConflictHint(error, stack), stack, project.model)
-  })
+  }
 }
 
 /** The services named on the command line, or all if none is named, without the stack's prefix. */

@@ -14,6 +14,11 @@ export function isPreStartJob(name: string): boolean {
   return JOB_NAME.test(name)
 }
 
+/** The service whose step this is; undefined for other names. */
+export function serviceOfPreStartJob(name: string): string | undefined {
+  return JOB_NAME.exec(name)?.[1]
+}
+
 /** @throws ShoalError `bad-stack-file` */
 export function withPreStartJobs(model: StackModel, stack: string): StackModel {
   if (Object.values(model.services).every(service => service.pre_start === undefined)) return model

@@ -111,6 +111,21 @@ test('up --no-deps waits for no service that it leaves out', async () => {
   assert.match(await part.run('compose up --no-deps --pull never web'), /part is up/)
 })
 
+test('a step of pre_start with its own image runs again, and first, when its service is recreated', async () => {
+  const app = new LabProject(lab, 'steps')
+  const save = (release: string): void => {
+    const command = ['sh', '-c', `echo ${release} >>/data/log; exec sleep 900`]
+    const pre_start = [{ image: 'busybox:latest', command: note('step') }]
+    app.save({ services: { web: { ...FAST, command, volumes: ['data:/data'], pre_start } }, volumes: { data: {} } })
+  }
+  for (const release of ['one', 'two']) {
+    save(release)
+    await app.run('up')
+    assert.match(await app.run('up'), /is up to date/)
+  }
+  assert.equal(await app.run('compose exec web cat /data/log'), 'step\none\nstep\ntwo')
+})
+
 test('after pull, run has the new image while the old one serves, and so has the exec after up -d', async () => {
   await using registry = await AppRegistry.start(lab, 1)
   const app = new LabProject(lab, 'app')
