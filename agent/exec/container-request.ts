@@ -13,7 +13,7 @@ import { GATEWAY_PRIORITY, hostIpsOf, LINK_LOCAL_IPS, listOption } from '../../s
 import { isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
+import { COMPOSE_SERVICE_LABEL, isComposeService } from '../../src/api/swarm/stack.ts'
 import { labelsForPorts, portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import type {
   ContainerSpec,
@@ -27,6 +27,7 @@ import { allowsSeveralWriters, SINGLE_WRITER_LABEL } from '../../src/api/swarm/v
 import { ShoalError } from '../../src/base/errors.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { CreateContainerRequest } from '../engine/engine.ts'
+import { COMPOSE_LINKS_LABEL } from '../network/container-networks.ts'
 import { engineMount } from './container-mounts.ts'
 import { engineSecurityOptions, plainHostConfig } from './plain-host-config.ts'
 
@@ -81,7 +82,12 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
     // The end of its client's input is the end of its own. A terminal outlasts a broken connection.
     ...(task.oneOff !== undefined && { StdinOnce: spec.openStdin && !spec.tty }),
     Env: [...spec.env.map(entry => expandEnv(entry, context)), ...resourceEnv(task)],
-    Labels: { ...ownLabels(task, spec), ...writerLabel(task, spec), ...systemLabels(task) },
+    Labels: {
+      ...ownLabels(task, spec),
+      ...writerLabel(task, spec),
+      ...(isComposeService(task.serviceAnnotations) && { [COMPOSE_LINKS_LABEL]: 'true' }),
+      ...systemLabels(task),
+    },
     ...(spec.command.length > 0 ? { Entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 ? { Cmd: spec.args } : {}),
     ...(spec.stopSignal === '' ? {} : { StopSignal: spec.stopSignal }),

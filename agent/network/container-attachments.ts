@@ -15,6 +15,7 @@ import type { DnsServer } from './dns/dns-server.ts'
 import type { HostResolver } from './dns/host-resolver.ts'
 import { checkEndpoint } from './endpoint-checks.ts'
 import type { KnownNetworks } from './known-networks.ts'
+import { withLinkNames } from './link-names.ts'
 import type { EndpointRecord, SandboxRecord } from './network-records.ts'
 import type { NetworkRegistry } from './network-registry.ts'
 import { networkRefs } from './overlay/attachable-endpoints.ts'
@@ -166,7 +167,8 @@ export class ContainerAttachments implements AsyncDisposable {
     if (container.mode.startsWith('container:')) return this.#settings.ofShared(container)
     await this.detach(container.id)
     const joinings = container.mode === 'none' ? [] : await this.#withGateway(this.#joinings(container))
-    const created = await this.#parts.sandboxes.create(container, joinings, userns)
+    const named = withLinkNames(joinings, container, id => this.#parts.overlays.get(id)?.table.ingress === true)
+    const created = await this.#parts.sandboxes.create(container, named, userns)
     this.#resolvers.invalidate(created.endpoints)
     try {
       const record = this.#resolvers.asksByHost(created) ? this.#parts.sandboxes.askByHost(created) : created

@@ -1,6 +1,9 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 
+/** Marks a task's container whose interfaces are named as under Compose. */
+export const COMPOSE_LINKS_LABEL = 'shoal.compose-interfaces'
+
 /** Network settings of a container, as far as networking needs them. */
 export interface NetworkedContainer {
   readonly id: string
@@ -21,6 +24,8 @@ export interface NetworkedContainer {
   readonly publishAllPorts: boolean
   /** Labels that restrict the sources of published ports. Absent in older records. */
   readonly portLabels?: Readonly<Record<string, string>>
+  /** Set if its interfaces are named as under Compose. `mayRoute`: it has NET_ADMIN. */
+  readonly composeLinks?: { readonly mayRoute: boolean }
   readonly dns: readonly string[]
   readonly dnsSearch: readonly string[]
   readonly dnsOptions: readonly string[]

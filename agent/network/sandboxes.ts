@@ -21,6 +21,8 @@ export interface Joining {
   readonly settings: EndpointSettings
   readonly isHidden: boolean
   readonly isIpv4Only?: boolean
+  /** The name of the interface in the container. By default, the one in the settings, or else the next free one. */
+  readonly link?: string | undefined
 }
 
 /** A removal in progress. */
@@ -38,7 +40,7 @@ type NetworkLookup = (networkId: string) => AttachableNetwork | undefined
  * Prefix of host-side interfaces of containers. Interfaces with this prefix that have no record are removed at start.
  */
 export const LINK_PREFIX = 'shv'
-const LINK_NAME_OPTION = 'com.docker.network.endpoint.ifname'
+export const LINK_NAME_OPTION = 'com.docker.network.endpoint.ifname'
 
 /**
  * Network namespaces of containers with interfaces, routes and published ports. Records are written before the kernel
@@ -277,7 +279,7 @@ export class Sandboxes {
   }
 
   #newEndpoint(
-    { network, settings, isHidden, isIpv4Only }: Joining,
+    { network, settings, isHidden, isIpv4Only, link: chosenLink }: Joining,
     siblings: readonly EndpointRecord[],
   ): EndpointRecord {
     const id = createHexId(this.#random)
@@ -293,7 +295,7 @@ export class Sandboxes {
     )
     if (isIpv4Only === true) network.addresses.release({ address: given.address6 })
     const allocation = isIpv4Only === true ? { ...given, address6: '', prefix6: 0, gateway6: '' } : given
-    const link = driverOpts[LINK_NAME_OPTION] ?? freeLink(siblings, network.linkPrefix)
+    const link = chosenLink ?? driverOpts[LINK_NAME_OPTION] ?? freeLink(siblings, network.linkPrefix)
     if (siblings.some(sibling => sibling.link === link))
       throw new ShoalError(
         'invalid-argument',

@@ -1,5 +1,5 @@
 import { portSourceLabels } from '../../../../src/api/engine/port-sources.ts'
-import type { NetworkedContainer } from '../../../network/container-networks.ts'
+import { COMPOSE_LINKS_LABEL, type NetworkedContainer } from '../../../network/container-networks.ts'
 import type { ContainerRecord } from './container-record.ts'
 import { endpointsByNetwork } from './main-endpoint.ts'
 
@@ -20,6 +20,7 @@ export function networkedContainer(
     exposedPorts: Object.keys(config.ExposedPorts ?? {}),
     publishAllPorts: hostConfig.PublishAllPorts === true,
     portLabels: portSourceLabels(config.Labels ?? {}),
+    ...(config.Labels?.[COMPOSE_LINKS_LABEL] !== undefined && { composeLinks: { mayRoute: mayRoute(hostConfig) } }),
     dns: hostConfig.Dns ?? [],
     dnsSearch: hostConfig.DnsSearch ?? [],
     dnsOptions: hostConfig.DnsOptions ?? [],
@@ -27,4 +28,8 @@ export function networkedContainer(
     links: hostConfig.Links ?? [],
     sysctls: hostConfig.Sysctls ?? {},
   }
+}
+
+function mayRoute({ Privileged, CapAdd }: ContainerRecord['hostConfig']): boolean {
+  return Privileged === true || (CapAdd ?? []).some(name => /^(CAP_)?(NET_ADMIN|ALL)$/i.test(name))
 }
