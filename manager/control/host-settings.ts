@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { askedPowers, allowedPowers } from '../../src/api/swarm/host/host-powers.ts'
+import { addedPowers, allowedPowers } from '../../src/api/swarm/host/host-powers.ts'
 import { hostSettingsToJson } from '../../src/api/swarm/host/host-settings.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { HostSettings, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
@@ -47,11 +47,10 @@ function networksOf(
  * @throws ShoalError `power-not-allowed` (permission-denied)
  */
 export function checkPowers(view: StoreView, spec: ServiceSpec, before?: ServiceSpec): void {
-  const asked = askedPowers(spec.task?.container?.host)
+  const asked = addedPowers(spec.task?.container?.host, before?.task?.container?.host)
   if (asked.length === 0) return
   const allowed = allowedPowers(view.cluster())
-  const had = new Set(askedPowers(before?.task?.container?.host).map(({ setting }) => setting))
-  const refused = asked.filter(({ power, setting }) => !allowed.has(power) && !had.has(setting))
+  const refused = asked.filter(({ power }) => !allowed.has(power))
   if (refused.length === 0) return
   const wanted = [...new Set([...allowed, ...refused.map(({ power }) => power)])]
   throw new ShoalError(

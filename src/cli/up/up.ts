@@ -9,6 +9,7 @@ import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { nameInStack } from '../../api/swarm/stack.ts'
 import { abortable } from '../../base/async/abort.ts'
 import { parseGoBoolean } from '../../base/text/parse-values.ts'
+import { convertStack } from '../../compose/convert/convert-stack.ts'
 import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Omitted } from '../../compose/load/read-file.ts'
 import type { StackModel } from '../../compose/model.ts'
@@ -19,6 +20,7 @@ import { faultText, type IngressStatus, type StackAddresses } from '../../featur
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
 import { PREVIEW_FLAGS, readPreviewFlags } from '../../features/previews/cli/preview-flags.ts'
 import { readRemovedServices } from '../../features/removed-services/cli.ts'
+import { isInteractive } from '../ask.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
 import { count, text, texts, toggle, unsupported, type Flag, type FlagValues } from '../command/flag.ts'
@@ -229,6 +231,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
 
   const [project, origin] = await readProjectAndOrigin(deployment)
   const checkBuilt = await checkout?.check(project)
+  await preparePowers(deployment, project)
   const authority = flags['acme-directory']
   await prepareIngress(context, model, ingress, {
     authority,
@@ -311,6 +314,16 @@ async function readProjectAndOrigin(deployment: Deployment) {
       checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
     ]),
   )
+}
+
+/** Asks about host privileges before the build. --yes does not answer, since the permission is the whole cluster's. */
+async function preparePowers(deployment: Deployment, { model }: Project): Promise<void> {
+  const { context, flags, stack, start, selected, isWorkingCopy } = deployment
+  if (!isWorkingCopy || flags.yes || flags['dry-run'] || !isInteractive(context)) return
+  const names = [...selected].map(name => fullName(stack, name))
+  const { Services } = convertStack({ stack, model, isShoal: true }).request
+  const specs = (Services ?? []).filter(({ Name = '' }) => names.includes(Name))
+  await (await import('./offer-powers.ts')).offerPowers(context, specs, start.services)
 }
 
 /** Builds the images, and returns a request that deploys every service of the project. */

@@ -39,6 +39,15 @@ export function askedPowers(settings: HostSettings | undefined): readonly AskedP
   return rows.flatMap(([power, isAsked, setting]) => (isAsked ? [{ power, setting }] : []))
 }
 
+/** The privileges that a change of settings adds. A service keeps those that it has without permission (D-976). */
+export function addedPowers(
+  settings: HostSettings | undefined,
+  before: HostSettings | undefined,
+): readonly AskedPower[] {
+  const had = new Set(askedPowers(before).map(({ setting }) => setting))
+  return askedPowers(settings).filter(({ setting }) => !had.has(setting))
+}
+
 export function allowedPowers(cluster: Cluster | undefined): ReadonlySet<HostPower> {
   return powersOf(cluster?.spec?.annotations?.labels[ALLOWED_POWERS] ?? '')
 }
