@@ -20,11 +20,15 @@ read_settings() {
 continue_as() {
   [ $EUID = 0 ] || return 0
   mkdir -p "$2"
-  chown -R "$1" "$2"
+  # Files that the user has already keep their change times.
+  find "$2" ! -user "$1" -exec chown "$1" {} +
   exec gosu "$1" "$0" "${@:3}"
 }
 
 asks_for_help() { [[ " $* " =~ \ (--help|--version|-V|-\?)\  ]]; }
+
+# Call it before the setup writes anything: the next start would take a half-made data folder for complete.
+check_first_start_folder() { [ -r /docker-entrypoint-initdb.d ] || fail 'The first-start files are unreadable.'; }
 
 # run_first_start_files CLIENT…: the client reads SQL from its input.
 run_first_start_files() {

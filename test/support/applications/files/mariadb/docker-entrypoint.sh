@@ -4,8 +4,6 @@ set -eo pipefail
 # shellcheck source=/dev/null
 source /usr/local/lib/entrypoint-steps.sh
 
-data=/var/lib/mysql
-
 literal() { local text=${1//\\/\\\\}; echo "'${text//\'/\'\'}'"; }
 
 accounts_sql() {
@@ -17,16 +15,18 @@ accounts_sql() {
   [ -z "$MARIADB_DATABASE" ] || echo "CREATE DATABASE \`$MARIADB_DATABASE\`;"
   [ -n "$MARIADB_USER" ] && [ -n "$MARIADB_PASSWORD" ] || return 0
   echo "CREATE USER $user IDENTIFIED BY $(literal "$MARIADB_PASSWORD");"
-  [ -z "$MARIADB_DATABASE" ] || echo "GRANT ALL ON \`$MARIADB_DATABASE\`.* TO $user;"
+  [ -z "$MARIADB_DATABASE" ] || echo "GRANT ALL ON \`${MARIADB_DATABASE//_/\\_}\`.* TO $user;"
 }
 
 set_up() {
   if [ -n "$MARIADB_RANDOM_ROOT_PASSWORD" ]; then
     MARIADB_ROOT_PASSWORD=$(openssl rand -hex 16)
+    export MYSQL_ROOT_PASSWORD=$MARIADB_ROOT_PASSWORD
     echo "The password of root is $MARIADB_ROOT_PASSWORD"
   fi
   [ -n "$MARIADB_ROOT_PASSWORD$MARIADB_ALLOW_EMPTY_ROOT_PASSWORD$MYSQL_ALLOW_EMPTY_PASSWORD" ] ||
     fail 'A new database needs MARIADB_ROOT_PASSWORD.'
+  check_first_start_folder
   mariadb-install-db --rpm --skip-test-db --skip-name-resolve --auth-root-authentication-method=normal "${@:2}"
   # This server has only its socket, so other containers cannot reach it.
   "$@" --skip-networking &
@@ -44,8 +44,12 @@ if [[ ! $1 =~ ^(mariadbd|mysqld)$ ]] || asks_for_help "$@"; then exec "$@"; fi
 for setting in ROOT_PASSWORD RANDOM_ROOT_PASSWORD ROOT_HOST DATABASE USER PASSWORD; do
   own=MARIADB_$setting older=MYSQL_$setting
   read_settings $own $older
-  export "$own=${!own:-${!older}}"
+  value=${!own:-${!older}}
+  export "$own=$value" "$older=$value"
 done
-continue_as mysql $data "$@"
-if [ -d $data/mysql ]; then echo 'The data folder exists: no setup'; else set_up "$@"; fi
+# The server lists its settings, and fails here if one is wrong.
+data=$("$@" --verbose --help | awk '$1 == "datadir" { print $2 }')
+continue_as mysql "$data" "$@"
+if [ -d "$data/mysql" ]; then echo 'The data folder exists: no setup'; else set_up "$@"; fi
+unset {MARIADB,MYSQL}_{ROOT_,}PASSWORD
 exec "$@"

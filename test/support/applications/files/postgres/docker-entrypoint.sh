@@ -7,14 +7,18 @@ source /usr/local/lib/entrypoint-steps.sh
 sql() { PGHOST='' psql -X -v ON_ERROR_STOP=1 -U "$POSTGRES_USER" "$@"; }
 
 set_up() {
-  local method=${POSTGRES_HOST_AUTH_METHOD:-scram-sha-256}
+  local method=$POSTGRES_HOST_AUTH_METHOD
+  local -x PGPASSWORD=${PGPASSWORD:-$POSTGRES_PASSWORD}
   [ -n "$POSTGRES_PASSWORD" ] || [ "$method" = trust ] || fail 'A new database needs POSTGRES_PASSWORD.'
-  # shellcheck disable=SC2086 # a list of words
-  initdb -U "$POSTGRES_USER" --pwfile <(echo "$POSTGRES_PASSWORD") $POSTGRES_INITDB_ARGS
-  echo "host all all all $method" >>"$PGDATA/pg_hba.conf"
+  check_first_start_folder
+  # The variable has shell words, which may be quoted.
+  local -a options="($POSTGRES_INITDB_ARGS)"
+  initdb -U "$POSTGRES_USER" --pwfile <(echo "$POSTGRES_PASSWORD") "${options[@]}"
+  echo "host all all all ${method:-$(postgres -C password_encryption "$@")}" >>"$PGDATA/pg_hba.conf"
   # This server has only its socket, so other containers cannot reach it.
-  pg_ctl start --wait -o "${*@Q} -c listen_addresses= -p 5432"
-  [ "$POSTGRES_DB" = postgres ] || sql -d postgres -v name="$POSTGRES_DB" <<<'CREATE DATABASE :"name"'
+  pg_ctl start --wait -o "${*@Q} -c listen_addresses= -p ${PGPORT:-5432}"
+  [[ $POSTGRES_DB =~ ^(postgres|template[01])$ ]] ||
+    sql -d postgres -v name="$POSTGRES_DB" <<<'CREATE DATABASE :"name"'
   run_first_start_files sql -d "$POSTGRES_DB"
   pg_ctl stop --wait -m fast
   echo 'First start: done'

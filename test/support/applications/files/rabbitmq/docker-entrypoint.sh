@@ -4,5 +4,10 @@ set -eo pipefail
 # shellcheck source=/dev/null
 source /usr/local/lib/entrypoint-steps.sh
 
-[[ $1 != rabbitmq* ]] || continue_as rabbitmq "$RABBITMQ_DATA_DIR" "$@"
+# Only the server takes the files over. Health checks and other tools leave them alone.
+[ "$1" != rabbitmq-server ] || continue_as rabbitmq "$RABBITMQ_DATA_DIR" "$@"
+[[ $1 != rabbitmq* || $EUID != 0 ]] || exec gosu rabbitmq "$0" "$@"
+for name in RABBITMQ_DEFAULT_{USER,PASS}_FILE RABBITMQ_VM_MEMORY_HIGH_WATERMARK ${!RABBITMQ_SSL_@}; do
+  [ -z "${!name:-}" ] || fail "$name is no longer supported: use a configuration file."
+done
 exec "$@"
