@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { KeyedMutex } from '../base/async/keyed-mutex.ts'
 import { diskMarksOf } from '../daemon/config/disk-marks.ts'
 import type { NodeFeature, NodeHooks } from '../daemon/node-feature.ts'
 import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
@@ -17,6 +18,7 @@ import { KEPT_LOGS_NODE } from './kept-logs/node/feature.ts'
 import { LocalLogs, type NodeLogs } from './kept-logs/node/node-logs.ts'
 import { PORT_FORWARD_NODE } from './port-forward/node.ts'
 import { PREVIEWS_NODE } from './previews/node.ts'
+import type { FolderHost } from './volumes/node/folders/while-frozen.ts'
 import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
 
 /** The features that work on each node. */
@@ -39,6 +41,7 @@ export interface SharedServices {
   readonly ingress: LocalIngressDiagnostics
   readonly ownLogs: NodeLogs
   readonly builds: HostBuilds
+  readonly folderHost: FolderHost
 }
 
 export const NODE_HOOKS: NodeHooks = {
@@ -50,6 +53,15 @@ export const NODE_HOOKS: NodeHooks = {
       ingress: new LocalIngressDiagnostics({ ...ingressPaths(execRoot), sockets, containers, clock, logger }),
       ownLogs: new LocalLogs({ kept: keptLogs, processes: kernel.processes, folder: execRoot, clock }),
       builds: own(new HostBuilds(engine, { config: live.current, clock, logger })),
+      folderHost: {
+        engine,
+        kernel,
+        clock,
+        logger,
+        freezeLocks: new KeyedMutex(),
+        updateLocks: new KeyedMutex(),
+        runFolder: join(execRoot, 'sticky-volumes'),
+      },
     }
   },
   createDiskPressureManager: (deps, { swarm, agent }) => {

@@ -21,6 +21,12 @@ export function sha256Hex(data: string | Uint8Array): string {
   return hash('sha256', data)
 }
 
+export async function sha256OfStream(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const digest = createSha256()
+  for await (const chunk of chunks) digest.update(chunk)
+  return digest.digest('hex')
+}
+
 /** "sha256:…", as the OCI image specification names content. */
 export function sha256Digest(data: string | Uint8Array): string {
   return `sha256:${sha256Hex(data)}`

@@ -20,6 +20,7 @@ import { volumeFilter } from './volume-filters.ts'
 import { checkVolumeName } from './volume-name.ts'
 import { VolumeRecords, type VolumeIndex, type VolumeRecord } from './volume-records.ts'
 import { requireAnswer } from './require-answer.ts'
+import { hasFolderOwner } from './sent-record.ts'
 import { VolumePlugins, type ManagedPlugins, type PluginFolders } from './volume-plugins.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
 
@@ -339,6 +340,11 @@ export class LocalVolumes implements Volumes {
     })
   }
 
+  /** Runs `work` with the ids of those who have a volume mounted, while nobody can mount or unmount it. */
+  withoutNewUsers<T>(name: string, work: (users: readonly string[]) => Promise<T>): Promise<T> {
+    return this.#locks.run(name, () => work([...(this.#active.get(name)?.keys() ?? [])]))
+  }
+
   async #mount(record: VolumeRecord, user: string): Promise<string> {
     const name = record.driver ?? 'local'
     try {
@@ -421,7 +427,7 @@ export class LocalVolumes implements Volumes {
     try {
       await this.#locks.run(name, async () => {
         if (subpath !== undefined) return fillSubpath(source, { data: target, subpath }, user, this.#options)
-        if (!(await wantsCopyUp(source, target))) return
+        if (!(await wantsCopyUp(source, target)) || (await hasFolderOwner(HOST_FILES, this.#local.data(name)))) return
         const record = this.#get(name)
         const isAlone = this.#active.get(name)?.size === 1 && (await readdir(target)).length === 0
         if (record.driver === undefined && !isMountedVolume(record.options ?? {}) && isAlone)

@@ -102,6 +102,10 @@ export class VolumeArchives {
     }
   }
 
+  withoutNewUsers<T>(name: string, work: (users: readonly string[]) => Promise<T>): Promise<T> {
+    return this.#deps.volumes.withoutNewUsers(name, work)
+  }
+
   async #open(name: string): Promise<OpenVolume> {
     const { volumes } = this.#deps
     const user = `archive-${++this.#lastUserNumber}`

@@ -31,7 +31,11 @@ const CAPABILITIES = [
   { number: 7, version: '0.4.0', adds: ['outcomes'] },
   { number: 8, version: '0.4.0', adds: ['cluster-backups'] },
   { number: 9, version: '0.4.0', adds: ['ingress-changes', 'verified-backends'] },
-  { number: 10, version: '0.5.0', adds: ['port-surveys', 'address-surveys', 'repeated-pulls', 'served-ports'] },
+  {
+    number: 10,
+    version: '0.5.0',
+    adds: ['port-surveys', 'address-surveys', 'repeated-pulls', 'served-ports', 'sent-folders'],
+  },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

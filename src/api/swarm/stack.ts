@@ -26,6 +26,8 @@ export const THROWAWAY_LABEL = 'compose.throwaway'
 
 /** Marks a volume that stands for a folder of a Compose project, such as `./data`. `compose down -v` keeps it. */
 export const DATA_FOLDER_LABEL = 'compose.data-folder'
+/** With the key of such a volume appended: a container label that changes when `shoal up` changes the files. */
+export const FOLDER_VERSION_LABEL = 'compose.folder-version.'
 
 /** Whether `shoal up` has deployed the service. */
 export function isComposeService(annotations: Annotations | undefined): boolean {

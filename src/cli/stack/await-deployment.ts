@@ -5,6 +5,7 @@ import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { connectionLost, reconnecting } from '../up/connection.ts'
+import { printKeptFolders } from './kept-folders.ts'
 import { withAddressCause, type AddressFailure } from './read-addresses.ts'
 import { CLIENT_HEADERS, readOutcome, readRevisions, type Revision } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
@@ -123,6 +124,7 @@ async function awaitRollback(
 ): Promise<RollbackOutcome> {
   printError(context, `Rolling the stack ${stack} back to revision ${target}`)
   const before = await stackServices(context, stack)
+  printKeptFolders(context, before)
   try {
     await watchStack(context, stack, { services: [], before, revision, awaitsRevisionOnly: true }, options)
   } catch (error) {

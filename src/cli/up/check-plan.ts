@@ -27,7 +27,7 @@ type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['C
 
 /** A risky change, which the user must confirm before it is deployed. */
 export interface Risk {
-  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables' | 'unset' | 'interruption' | 'port'
+  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables' | 'unset' | 'interruption' | 'port' | 'folder'
   readonly text: string
 }
 

@@ -2,23 +2,22 @@
 import { existsSync } from 'node:fs'
 import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
-import type { NewVolume, StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import { FOLDER, NOTHING_SENT } from '../../api/engine/sent-files.ts'
+import type { NewVolume, StackChange, StackPlan } from '../../api/engine/stack-json.ts'
 import { poll } from '../../base/async/poll.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { nameOf, placeText } from '../../compose/convert/scope.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
-import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { packTar } from '../../system/tar.ts'
-import { print, type CliContext } from '../cli-context.ts'
+import { print, printError, type CliContext } from '../cli-context.ts'
 import { packOne } from '../copy/pack-path.ts'
+import { isOutdated, notSent, OUTDATED_CLUSTER, routeOf, sendChanges, type FolderState } from './send-folders.ts'
 
 /** Timeout for a node to report a filled volume to the leader, which normally takes under a second. */
 const REPORT_TIMEOUT_MS = 30_000
 const POLL_MS = 200
-const FOLDER_HEADER = { type: 'directory', mode: 0o755, uid: 0, gid: 0 } as const
 
-export interface VolumeFill {
-  readonly folder: DataFolder
+export interface VolumeFill extends FolderState {
   readonly volume: NewVolume
 }
 
@@ -27,7 +26,8 @@ export interface VolumeFill {
  * @throws ShoalError `managers-outdated`; `no-such-volume` for an external volume that no node has
  */
 export function volumesToFill(
-  { stack, model, data }: Project,
+  { stack, model }: Project,
+  folders: readonly FolderState[],
   { NewVolumes: volumes }: StackPlan,
 ): readonly VolumeFill[] {
   const scope = { stack, model, isShoal: true }
@@ -40,44 +40,25 @@ export function volumesToFill(
     return `${placeText(model, ['volumes', key])}no node has the external volume ${volume.Name}: ${remedy}`
   })
   if (missing.length > 0) throw new ShoalError('not-found', 'no-such-volume', missing.join('\n'))
-  const needed = data.filter(({ content, subpaths }) => content !== 'none' || subpaths.length > 0)
+  const needed = folders.filter(state => hasContent(state) || (hasOwner(state) && state.obstacle !== OUTDATED_CLUSTER))
   if (volumes === undefined && needed[0] !== undefined)
     throw new ShoalError(
       'not-implemented',
       'managers-outdated',
-      `${needed[0].path} can be copied into a volume only with Shoal 0.3.0 on the managers: upgrade them`,
+      `${needed[0].folder.path} can be copied into a volume only with Shoal 0.3.0 on the managers: upgrade them`,
     )
-  return needed.flatMap(folder => {
-    const volume = newVolume(folder.volume)
-    return volume === undefined ? [] : { folder, volume }
+  return needed.flatMap(state => {
+    const volume = newVolume(state.folder.volume)
+    return volume === undefined ? [] : { ...state, volume }
   })
 }
 
-/** Plan lines about the project's data folders: one per new volume, and one for all existing volumes. */
-export function dataLines(
-  { stack, model, data }: Project,
-  { Services }: StackRequest,
-  plan: StackPlan,
-): readonly string[] {
-  const mounted = (Services ?? [])
-    .flatMap(spec => spec.TaskTemplate?.ContainerSpec?.Mounts ?? [])
-    .map(({ Source }) => Source)
-  const lines: string[] = []
-  const kept: string[] = []
-  for (const { volume: key, path, content } of data) {
-    const name = nameOf({ stack, model, isShoal: true }, key, model.volumes[key])
-    const isNew = plan.NewVolumes?.some(({ Name }) => Name === name) === true
-    const how =
-      content === 'none'
-        ? `starts empty; shoal volume cp ${name}:/ FOLDER fetches its files`
-        : 'is filled from it once: nothing may write to it meanwhile'
-    if (isNew) lines.push(`+ volume ${name} takes the place of ${path}, and ${how}`)
-    else if (content !== 'none' && mounted.includes(name)) kept.push(`${path} (volume ${name})`)
-  }
-  const note =
-    `The cluster keeps the data of ${kept.join(', ')}, so changes on this computer are not deployed. ` +
-    'Mount with :ro what is only read, or copy files with shoal volume cp'
-  return kept.length === 0 ? lines : [...lines, note]
+function hasContent({ folder, local }: FolderState): boolean {
+  return folder.subpaths.length > 0 || (folder.isOfPreview ? local.files.size > 0 : folder.content !== 'none')
+}
+
+function hasOwner({ local }: FolderState): boolean {
+  return local.files.has('')
 }
 
 /** Drops the plan's notes on volumes that are about to be filled, which the managers describe as empty. */
@@ -101,31 +82,53 @@ export async function fillVolumes(
   planAgain: () => Promise<StackPlan>,
 ): Promise<void> {
   let plan: StackPlan | undefined
-  for (const { folder, volume } of fills) {
+  for (const fill of fills) {
+    const { folder, volume } = fill
     // Use the latest plan: a filled volume pins its service to a node, and so the service's other volumes too.
     const planned = plan?.NewVolumes?.find(({ Name }) => Name === volume.Name) ?? volume
     const { NodeID: node, Hostname: host } = planned.NodeID === '' ? await connectedNode(context) : planned
     if (folder.content !== 'none') print(context, `Copying ${folder.path} into the volume ${volume.Name} on ${host}`)
     const query = { node, stack }
-    const body = archiveOf(folder)
+    const body = archiveOf(fill)
     let readError: unknown
     body.once('error', error => (readError = error))
     await context
       .api()
-      .json('PUT', `/shoal/volumes/${encodeURIComponent(volume.Name)}`, { query, body, signal: context.signal })
+      .json('PUT', routeOf(volume.Name), { query, body, signal: context.signal })
       .catch((error: unknown) => {
         context.signal.throwIfAborted()
         const isAccessDenied = (readError as NodeJS.ErrnoException | undefined)?.code === 'EACCES'
         const remedy = isAccessDenied ? '. A container has written it as another user: run the command as root' : ''
-        throw notFilled(folder, `${messageOf(readError ?? error)}${remedy}`)
+        throw notSent(folder, `${messageOf(readError ?? error)}${remedy}`)
       })
+    // An older node reports an empty volume as unfilled.
+    if (!(await recordFill(context, fill, query)) && !hasContent(fill)) continue
     const planOnceReported = async (): Promise<StackPlan | undefined> => {
       const next = await planAgain()
       return next.NewVolumes?.some(({ Name }) => Name === volume.Name) === true ? undefined : next
     }
     const { clock, signal } = context
     plan = await poll(planOnceReported, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_TIMEOUT_MS })
-    if (plan === undefined) throw notFilled(folder, `node ${host} has not reported the volume to the leader`)
+    if (plan === undefined) throw notSent(folder, `node ${host} has not reported the volume to the leader`)
+  }
+}
+
+/** Records the files of a new volume as sent. @returns false if its node or the manager is too old for that */
+async function recordFill(
+  context: CliContext,
+  fill: VolumeFill,
+  query: { readonly stack: string; readonly node: string },
+): Promise<boolean> {
+  const { folder, local, sent = NOTHING_SENT } = fill
+  const Sent = { Serial: sent.Serial + 1, Files: [...local.files.values()], Versions: {} }
+  try {
+    await sendChanges(context, fill, { Changes: [], Sent }, query)
+    return true
+  } catch (error) {
+    context.signal.throwIfAborted()
+    if (!isOutdated(error)) throw notSent(folder, messageOf(error))
+    printError(context, `Warning: later changes of ${folder.path} will not be sent: ${OUTDATED_CLUSTER}`)
+    return false
   }
 }
 
@@ -136,19 +139,21 @@ async function connectedNode(context: CliContext): Promise<Pick<NewVolume, 'Node
 }
 
 /** Packs a data folder, preserving owners and modes because databases refuse files that they do not own. */
-function archiveOf({ source, content, subpaths }: DataFolder): Readable {
+function archiveOf({ folder, local }: FolderState): Readable {
+  const { source, content, subpaths, isOfPreview } = folder
+  const isWhole = content === 'folder' && !isOfPreview
   return packTar(async tar => {
     const mtime = new Date()
-    if (content === 'folder') await packOne(tar, source, 'data', true)
-    else await tar.add({ ...FOLDER_HEADER, name: 'data', mtime })
+    const addFolder = (path: string): Promise<void> => {
+      const { Mode: mode = 0o755, Uid: uid = 0, Gid: gid = 0 } = local.files.get(path) ?? {}
+      return tar.add({ type: 'directory', name: posix.join('data', path), mode, uid, gid, mtime })
+    }
+    await (isWhole ? packOne(tar, source, 'data', true) : addFolder(''))
     if (content === 'file') await packOne(tar, source, posix.join('data', basename(source)), true)
+    for (const { Path, Content } of isOfPreview ? local.files.values() : [])
+      await (Content === FOLDER ? addFolder(Path) : packOne(tar, join(source, Path), posix.join('data', Path)))
     // Create the mounted subpaths that are missing locally as folders, as Compose does for a missing bind source.
     for (const path of subpaths)
-      if (content === 'none' || !existsSync(join(source, path)))
-        await tar.add({ ...FOLDER_HEADER, name: posix.join('data', path), mtime })
+      if (!(isWhole ? existsSync(join(source, path)) : local.files.has(path))) await addFolder(path)
   })
-}
-
-function notFilled({ path }: DataFolder, why: string): ShoalError {
-  return new ShoalError('failed-precondition', 'volume-not-filled', `nothing was deployed: cannot copy ${path}: ${why}`)
 }

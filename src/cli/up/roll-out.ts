@@ -25,8 +25,10 @@ import {
   type UsedVariables,
 } from './check-plan.ts'
 import { changedContext, reconnecting } from './connection.ts'
-import { dataLines, volumesToFill, fillVolumes, withoutFilledVolumeNotes } from './fill-volumes.ts'
+import { volumesToFill, fillVolumes, withoutFilledVolumeNotes } from './fill-volumes.ts'
 import { namingWaits } from './observations.ts'
+import { readFolders, sendFolders, withFolderVersions, type FolderOptions } from './send-folders.ts'
+import { folderRisks, printFolders } from './show-folders.ts'
 import { formatPlan } from './show-plan.ts'
 import {
   planWhenIdle,
@@ -38,7 +40,7 @@ import {
 
 const LEASE_RENEWAL_MS = ROLLOUT_LEASE_MS / 4
 
-export interface RollOutOptions {
+export interface RollOutOptions extends FolderOptions {
   readonly quiet: boolean
   readonly rollback: boolean
   readonly prune: boolean
@@ -140,14 +142,16 @@ async function withWaitTimeout(
 async function planAndDeploy(
   context: CliContext,
   project: Project,
-  request: StackRequest,
+  plainRequest: StackRequest,
   initialState: StackState,
   options: RollOutOptions,
 ): Promise<DeployResult> {
   const { stack } = project
+  const folders = await readFolders(context, project, plainRequest, options)
+  const request = withFolderVersions(plainRequest, folders, initialState.services)
   const { plan, state } = await planWhenIdle(context, stack, request, initialState, options)
   assertUnselectedNotPruned(plan, options)
-  const fills = volumesToFill(project, plan)
+  const fills = volumesToFill(project, folders, plan)
   const running = withoutUnselected(state, options)
   const orphans = options.prune ? [] : orphansOf(request, running)
   if (orphans.length > 0 && !options.ignoresOrphans)
@@ -155,10 +159,18 @@ async function planAndDeploy(
   const planAgain = async (): Promise<StackPlan> => planRequest(context, stack, request, options)
   // `isPartial`: wait only for these services, not for the rest of the stack.
   const base = { stack, services: serviceNames(request), isPartial: true }
-  const data = dataLines(project, request, plan)
-  if (data.length > 0) print(context, data.join('\n'))
+  printFolders(context, folders, plan)
+  const sendFiles = async (): Promise<void> => {
+    await fillVolumes(context, stack, fills, planAgain)
+    await sendFolders(
+      context,
+      stack,
+      folders.filter(({ name }) => !fills.some(fill => fill.name === name)),
+    )
+  }
   if (!plan.HasChanges) {
-    if (!options.isDryRun) await fillVolumes(context, stack, fills, planAgain)
+    await confirmRisks(context, folderRisks(folders, plan), options.acceptsRisks || options.isDryRun)
+    if (!options.isDryRun) await sendFiles()
     const resumedRollout = options.isDryRun
       ? undefined
       : await resumeUnfinished(context, stack, request, state, options)
@@ -180,6 +192,7 @@ async function planAndDeploy(
       ...(options.isUnattended ? unsetVariableRisks(request, running) : []),
       ...foreignStackRisks(stack, request, state.services, options.unselected),
       ...portRisks(plan),
+      ...folderRisks(folders, plan),
       ...(await risksOf(context, plan, request, running)),
       ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],
@@ -187,7 +200,7 @@ async function planAndDeploy(
   )
   if (options.isDryRun) return { plan, state }
   const backupId = backsUp ? await backUpStack(context, stack) : undefined
-  await fillVolumes(context, stack, fills, planAgain)
+  await sendFiles()
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
     planId: plan.ID,

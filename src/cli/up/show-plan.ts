@@ -4,7 +4,12 @@ import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
 import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
 import { HOLD_MS } from '../../api/swarm/http/held-requests.ts'
-import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../api/swarm/stack.ts'
+import {
+  COMPOSE_SERVICE_LABEL,
+  FOLDER_VERSION_LABEL,
+  HELD_REPLICAS_LABEL,
+  STOPPED_LABEL,
+} from '../../api/swarm/stack.ts'
 import { HOST_LABEL } from '../../features/removed-services/model.ts'
 import { isStopped } from '../service/stopped.ts'
 import { fieldLines, formatChanges } from '../stack/show-changes.ts'
@@ -159,6 +164,7 @@ function serviceLines(
   const { Path: key } = field
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
+  if (key.startsWith(`labels.${FOLDER_VERSION_LABEL}`)) return ['    the files of a mounted folder have changed']
   if (key === `deploy.labels.${STOPPED_LABEL}`) return isStopped(before) ? ['    starts, since it was stopped'] : []
   // This label saves the replica count of a stopped service, or of a run-to-completion Compose service that a rollback
   // scaled down.

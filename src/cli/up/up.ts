@@ -2,7 +2,7 @@
  * `shoal up`: loads the Compose files (source.ts), connects to the cluster (connection.ts), builds a deploy request
  * (make-request.ts), plans and deploys it (roll-out.ts), and prints the addresses (ingress.ts).
  */
-import { relative } from 'node:path'
+import { relative, resolve } from 'node:path'
 import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { StackCommit, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
@@ -126,6 +126,9 @@ export const UP_FLAGS = {
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),
   'quiet-build': toggle('Do not show the progress of builds', { isHidden: true }),
   scale: texts("Number of replicas of a service, instead of the file's", { value: 'service=n' }),
+  send: texts('Send the changes of this mounted folder from now on, although its volume has no record of its files', {
+    value: 'folder',
+  }),
   'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
   wait: toggle('Wait until the services run, even with --detach, as Compose does'),
   'wait-timeout': count('Stop waiting after this many seconds; the deployment goes on', { value: 'seconds' }),
@@ -386,6 +389,7 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
       omitted.flatMap(each => (each.kind === 'env-file' ? [[fullName(stack, each.service), each.name]] : [])),
     ),
     isUnattended: checkout !== undefined,
+    sends: flags.send.map(path => sourceOfFolder(project, path)),
     ignoresOrphans: settings.ignoresOrphans,
     showsValues: flags['show-values'],
     prune: flags.prune || flags['remove-orphans'] || settings.removesOrphans || isPreview,
@@ -403,6 +407,13 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
   } catch (error) {
     throw toComposeError(withPortConflictHint(error, stack), stack, project.model)
   }
+}
+
+/** Finds a folder of --send by its path in the Compose file, or from the working folder. */
+function sourceOfFolder({ data }: Project, given: string): string {
+  const folder = data.find(({ path }) => path === given) ?? data.find(({ source }) => source === resolve(given))
+  if (folder === undefined) throw badUsage(`--send: ${given} is no writable folder that a volume stands for`)
+  return folder.source
 }
 
 /** The services named on the command line, or all if none is named, without the stack's prefix. */

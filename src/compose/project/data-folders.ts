@@ -1,6 +1,6 @@
 /** Writable relative mounts such as `./data`, which become volumes because the nodes lack the project's folder. */
-import { readdirSync, realpathSync, statSync } from 'node:fs'
-import { basename, relative, sep } from 'node:path'
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, join, relative, sep } from 'node:path'
 import { previewIdOf } from '../../api/swarm/labels/preview.ts'
 import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
@@ -14,9 +14,6 @@ import { DATA_PURPOSES } from './mount-purpose.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
 import { purposeOrData } from './relative-mounts.ts'
 
-/** git keeps an empty folder only with such a file in it. */
-const PLACEHOLDER = /^\.(gitkeep|gitignore|keep|DS_Store)$/
-
 /** A folder or file of the project whose data a volume keeps. */
 export interface DataFolder {
   /** The volume's key in the model. */
@@ -29,6 +26,10 @@ export interface DataFolder {
   readonly content: 'none' | 'folder' | 'file'
   /** Subpaths of the volume that have mounts of their own, and so must exist. */
   readonly subpaths: readonly string[]
+  /** Whether the project is a git checkout. */
+  readonly isInGit: boolean
+  /** A preview gets only files that git tracks, and so none of the project's data. */
+  readonly isOfPreview: boolean
 }
 
 interface ProjectLayout {
@@ -169,11 +170,13 @@ function isData({ mount, service, source }: RelativeMount, { folder, deployedVol
 function dataFolderOf(
   { mount, service, source }: RelativeMount,
   uses: readonly RelativeMount[],
-  { folder }: ProjectLayout,
+  { folder, root }: ProjectLayout,
 ): DataFolder {
   const path = mount.relative?.path ?? ''
   const kind = kindOf(source)
-  const isFilled = kind === 'folder' && !isOfPreview(service) && hasFiles(source)
+  const isInGit = existsSync(join(root, '.git'))
+  const mayBeFilled = !isOfPreview(service) || (isInGit && isWithin(root, withoutLinks(source)))
+  const isFilled = kind === 'folder' && mayBeFilled && hasFiles(source)
   const inner = uses.filter(use => use.source !== source && isWithin(source, use.source))
   return {
     volume: volumeKeyOf(mount, folder),
@@ -181,6 +184,8 @@ function dataFolderOf(
     source,
     content: kind === 'file' ? 'file' : isFilled ? 'folder' : 'none',
     subpaths: [...new Set(inner.map(use => withSlashes(relative(source, use.source))))].sort(),
+    isInGit,
+    isOfPreview: isOfPreview(service),
   }
 }
 
@@ -219,11 +224,16 @@ function kindOf(source: string): 'missing' | 'folder' | 'file' | 'other' {
 
 function hasFiles(folder: string): boolean {
   try {
-    return readdirSync(folder).some(name => !PLACEHOLDER.test(name))
+    return readdirSync(folder).some(name => !isPlaceholder(name))
   } catch {
     // A database's folder is often unreadable to the user. Assume that it has files; the copy reports the error.
     return true
   }
+}
+
+/** git keeps an empty folder only with such a file in it. A database would refuse a folder that has one. */
+export function isPlaceholder(name: string): boolean {
+  return /^\.(gitkeep|gitignore|keep|DS_Store)$/.test(name)
 }
 
 function isOfPreview({ deploy }: ServiceModel): boolean {

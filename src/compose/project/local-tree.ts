@@ -3,7 +3,7 @@ import path, { type PlatformPath } from 'node:path'
 
 /** Limits of one mounted folder or file. Each change sends all of it again, to each node that runs the service. */
 export const TREE_BYTES_MAX = 256 * 2 ** 20
-const TREE_ENTRIES_MAX = 20_000
+export const TREE_ENTRIES_MAX = 20_000
 
 /** Permissions and owner that a file has in containers. */
 export interface Access {

@@ -36,7 +36,7 @@ const OF_DEPLOYERS = new RegExp(
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
     '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback|addresses))?)?|' +
-    '\\w+ /shoal/previews(/plan)?|' +
+    '\\w+ /shoal/previews(/plan)?|PUT /shoal/volumes/{name}|\\w+ /shoal/volumes/{name}/(sent|files)|' +
     'GET /shoal/(follows|stacks/{name}/follow)|POST /shoal/stacks/{name}/sync|' +
     'GET /swarm/(images|builders)|PUT /swarm/blobs/{digest}|POST /swarm/(builds|folders|builders/{id}/\\w+))$',
 )

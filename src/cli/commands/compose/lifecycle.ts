@@ -1,6 +1,6 @@
 /** The commands that stop, start and scale the folder's services without deploying anything. */
 import type { Service } from '../../../api/engine/swarm-json.ts'
-import { HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../../api/swarm/stack.ts'
+import { DATA_FOLDER_LABEL, HELD_REPLICAS_LABEL, STOPPED_LABEL } from '../../../api/swarm/stack.ts'
 import { dependenciesOf } from '../../../api/engine/stack-jobs.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { warnIfFollowed } from '../../../features/follow/cli/follow-api.ts'
@@ -205,10 +205,13 @@ async function stop(
 }
 
 /**
- * Whether the service may mount files from the project folder, which `shoal up` deploys as configs, secrets or image
- * mounts.
+ * Whether the service may mount files from the project folder, which `shoal up` deploys as configs, secrets, image
+ * mounts or volumes.
  */
 function hasProjectFiles({ Spec }: Service): boolean {
   const { Configs, Secrets, Mounts } = Spec?.TaskTemplate?.ContainerSpec ?? {}
-  return Boolean(Configs?.length || Secrets?.length || Mounts?.some(({ Type }) => Type === 'image'))
+  const hasFolder = Mounts?.some(
+    ({ Type, VolumeOptions }) => Type === 'image' || VolumeOptions?.Labels?.[DATA_FOLDER_LABEL],
+  )
+  return Boolean(Configs?.length || Secrets?.length || hasFolder)
 }

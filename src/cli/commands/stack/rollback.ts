@@ -3,7 +3,8 @@ import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { rollbackStack } from '../../stack/deploy-to-shoal.ts'
 import { awaitJobs } from '../../stack/watch-stack.ts'
-import { requireStackApi, stackPath } from '../../stack/stack-services.ts'
+import { printKeptFolders } from '../../stack/kept-folders.ts'
+import { requireStackApi, stackPath, stackServices } from '../../stack/stack-services.ts'
 import { DETACH_FLAG, shouldWait, revisionNumber, showPlan } from './stack-input.ts'
 import { confirmPorts, TAKE_PORTS_FLAG } from '../../swarm/confirm-ports.ts'
 
@@ -25,6 +26,7 @@ export const STACK_ROLLBACK = command({
     const body = revision === undefined ? {} : { Revision: revision }
     const readPlan = async (): Promise<StackPlan> =>
       (await context.api().post(stackPath(name, 'rollback'), body, { plan: true })) as StackPlan
+    printKeptFolders(context, await stackServices(context, name))
     if (flags['dry-run']) return showPlan(context, await readPlan(), undefined)
     await awaitJobs(context, name)
     await confirmPorts(context, (await readPlan()).Ports, flags.yes)

@@ -40,18 +40,23 @@ export async function hashCommitInputs(
   key: string,
   signal: AbortSignal,
 ): Promise<CommitInputs> {
-  const { stack, model, folders } = project
+  const { stack, model, folders, data } = project
   const scope = { stack, model, isShoal: true }
   const builds = convertBuilds(scope)
   const inputs = (await Promise.all(builds.map(async build => buildInputsOf(build, tree)))).flat()
   const contents: string[] = []
   for (const input of inputs) contents.push(await hashFiles(input))
-  const specs = [convertStack(scope).request, await Promise.all(folders.map(async each => contentHash(each, signal)))]
+  const written = data.flatMap(({ source, content }) => (content === 'none' ? [] : realpathSync(source)))
+  const mounted = [
+    ...folders.map(async each => contentHash(each, signal)),
+    ...written.map(async path => hashFiles({ path, isIgnored: () => false })),
+  ]
+  const specs = [convertStack(scope).request, await Promise.all(mounted)]
   const settings = builds.map(build => [build, [...(build.flags.secretData ?? [])]])
   const digestOf = (more: unknown): string =>
     hmacSha256(Buffer.from(key), JSON.stringify([specs, more])).toString('hex')
   const sent = [
-    ...folders.map(({ source }) => source),
+    ...[...folders, ...data].map(({ source }) => source),
     ...[...Object.values(model.secrets), ...Object.values(model.configs)].flatMap(({ file }) => file ?? []),
   ].map(path => ({ path, isIgnored: () => false }))
   return {

@@ -23,6 +23,7 @@ const RISK_EXPLANATIONS: Readonly<Record<Risk['kind'], string>> = {
   unset: 'It passes on a variable that is not set.',
   interruption: 'It would stop a server that is initialising its data.',
   data: 'It would part a service from its data.',
+  folder: 'It would send a folder with source code, or one that may replace data.',
   downgrade: 'It would take a service back to an older version than it runs.',
 }
 const AGE_KEY_ERROR_MARKER = '(from SHOAL_AGE_KEY)'

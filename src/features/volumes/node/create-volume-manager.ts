@@ -13,7 +13,6 @@ import { make } from '../../../api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import type { Task } from '../../../api/generated/objects.ts'
 import { abortable } from '../../../base/async/abort.ts'
-import { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../../base/rpc.ts'
 import type { DaemonConfig } from '../../../daemon/config/daemon-config.ts'
@@ -28,6 +27,7 @@ export interface VolumeManagerDeps extends Pick<
 > {
   readonly engine: VolumeHost['engine'] & Pick<LocalEngine, 'execs' | 'images'>
   readonly config: DaemonConfig
+  readonly folderHost: Pick<VolumeHost, 'freezeLocks' | 'runFolder'>
   /** Returns the agent, which is created later because it depends on the VolumeManager. */
   readonly agent: () => Agent
   readonly dialer: RpcDialer
@@ -43,9 +43,9 @@ export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
     hostname: hostname(),
     files: HOST_FILES,
     proxies: proxiesOf(config, process.env),
-    freezeLocks: new KeyedMutex(),
+    freezeLocks: deps.folderHost.freezeLocks,
     volumesFolder: join(config.dataRoot, 'volumes'),
-    runFolder: join(config.execRoot, 'sticky-volumes'),
+    runFolder: deps.folderHost.runFolder,
     leader: {
       call: (method, request, options) => agent().call(method, request, options),
       stream: (method, request, signal) => agent().stream(method, request, signal),

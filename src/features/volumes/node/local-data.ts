@@ -1,9 +1,12 @@
 import { join } from 'node:path'
 import { EXPIRES_LABEL, expiryOf, MARK_FILE } from '../../../../agent/engine/volume/kept-volumes.ts'
+import { hasFolderOwner, sentRecordPath } from '../../../../agent/engine/volume/sent-record.ts'
 import type { VolumeRecord } from '../../../../agent/engine/volume/volume-records.ts'
+import { NOTHING_SENT, type SentFiles } from '../../../api/engine/sent-files.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import type { VolumeInventory } from '../../../api/generated/volumes.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { DATA_FOLDER_LABEL } from '../../../api/swarm/stack.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { requiredCheckpointMs, timeText } from '../../../api/swarm/volume/volume-state.ts'
@@ -66,6 +69,7 @@ export class LocalVolumeReconciler {
     if (volume.epoch === 0) {
       if (volume.hasData && record === undefined) return { kind: 'gone' }
       await this.#host.engine.volumes.create({ Name: name, Labels: { ...labels } })
+      if (record === undefined && labels?.[DATA_FOLDER_LABEL] !== undefined) await this.#setSent(name, NOTHING_SENT)
       const isBlank = record === undefined || (mark?.isBlank === true && !volume.hasData)
       await this.#marks.set(name, { id: volume.id, epoch, isBlank })
       return { kind: 'ready' }
@@ -76,6 +80,7 @@ export class LocalVolumeReconciler {
     if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses other data of that name` }
     if (record !== undefined) await setAsideVolumeData(this.#host, volume, mark)
     await this.#host.engine.volumes.create({ Name: name, Labels: { ...(metadata?.labels ?? labels) } })
+    if (metadata?.sent !== undefined) await this.#setSent(name, metadata.sent)
     const next = {
       id: volume.id,
       epoch,
@@ -83,6 +88,10 @@ export class LocalVolumeReconciler {
     }
     await this.#marks.set(name, next)
     return this.#finishInstall(volume, next)
+  }
+
+  #setSent(name: string, sent: SentFiles): Promise<void> {
+    return this.#host.files.writeJson(sentRecordPath(dataFolderOf(this.#host, name)), sent)
   }
 
   /** Checks that the data is as new as the leader knows it, and advances its checkpoint. */
@@ -261,7 +270,8 @@ export async function hasEmptyVolumeGainedFiles(host: VolumeHost, { empty }: Vol
   return false
 }
 
-/** Whether the volume has no files. An unreadable folder counts as not empty, since it may hold data. */
+/** Whether the volume is still unfilled. An unreadable folder counts as not empty, since it may hold data. */
 async function isVolumeEmpty(host: VolumeHost, name: string): Promise<boolean> {
-  return host.files.isEmpty(dataFolderOf(host, name)).catch(() => false)
+  const data = dataFolderOf(host, name)
+  return (await host.files.isEmpty(data).catch(() => false)) && !(await hasFolderOwner(host.files, data))
 }

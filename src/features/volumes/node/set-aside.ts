@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { expiryOf } from '../../../../agent/engine/volume/kept-volumes.ts'
+import { sentRecordPath } from '../../../../agent/engine/volume/sent-record.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
@@ -29,6 +30,7 @@ export async function setAsideVolumeData(host: VolumeHost, volume: Volume, mark:
     await host.engine.keptVolumes.setAside({ name, suffix, data, isForGood: mark?.id !== volume.id })
   }
   host.files.makeFolderSync(data, 0o755)
+  host.files.remove(sentRecordPath(data))
   await host.files.syncFolder(join(host.volumesFolder, name))
   await host.engine.keptVolumes.rewrite(name)
 }

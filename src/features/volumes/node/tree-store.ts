@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.ts'
 import { TREES_FOLDER } from '../../../../agent/engine/volume/volume-records.ts'
+import type { SentFiles } from '../../../api/engine/sent-files.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -19,6 +20,8 @@ export interface TreeMetadata {
   readonly copyOf?: { readonly name: string; readonly nodeId: string }
   /** Labels of the source volume. */
   readonly labels?: Labels
+  /** What `shoal up` had sent to the source volume. */
+  readonly sent?: SentFiles | undefined
   /** The copy includes every change before `sinceMs`, by the clock of the node that owned the volume in `epoch`. */
   readonly source?: { readonly epoch: number; readonly sinceMs: number }
 }

@@ -52,6 +52,11 @@ export interface VolumeHost {
   readonly logger: Logger
 }
 
+/** The part of it that freezes containers. */
+export type FreezeHost = Pick<VolumeHost, 'kernel' | 'runFolder' | 'freezeLocks' | 'clock' | 'logger'> & {
+  readonly engine: Pick<LocalEngine, 'cgroupOf'>
+}
+
 export interface MountingContainer {
   readonly id: string
   readonly name: string

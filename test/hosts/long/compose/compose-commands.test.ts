@@ -69,7 +69,7 @@ test('a data folder fills a volume on the node of its service, with its owner an
   assert.equal(said, 'old\n999:998\n/etc\n')
   await sh(0, 'shoal compose exec --index 2 web.app touch /uploads/photo')
   assert.equal(await sh(0, 'shoal compose exec db ls /data/uploads'), 'photo\n')
-  save({ 'data/base/rows': 'changed here\n' })
+  save({ '.gitignore': 'data\n', 'data/base/rows': 'changed here\n' })
   assert.match(
     await sh(0, 'shoal up -q'),
     /The cluster keeps the data of \.\/data \(volume shop_data-\w+\)[^]*is up to date/,

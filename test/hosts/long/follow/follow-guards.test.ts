@@ -170,6 +170,27 @@ test("a deployer's token syncs and sees its own stack, and no other", async () =
   for (const stack of ['mine', 'bank']) await world.remove(stack)
 })
 
+test("a writable folder gets each commit's changes, and a deployer reaches no other stack's", async () => {
+  const repository = world.server.create('folders')
+  repository.push('One', { 'compose.yaml': sleeperFile('volumes: ["./conf:/conf"]'), 'conf/a': '1' })
+  await world.follow('site_old', repository)
+  await world.reaches('site_old', 'synced')
+  await world.lab.ok(1, 'exec', 'site_old_app.1', 'sh', '-c', 'printf theirs >/conf/b')
+  await world.reaches('site_old', 'synced', repository.push('Two', { 'conf/a': '2' }))
+  assert.equal(await world.lab.ok(1, 'exec', 'site_old_app.1', 'cat', '/conf/a', '/conf/b'), '2theirs')
+
+  const volume = /^site_old_conf-\w+$/m.exec(await world.lab.ok(1, 'volume', 'ls', '-q'))?.[0]
+  const token = /^\S{30,}$/m.exec(await world.shoal(0, ['token', 'create', 'site', '--stack', 'site']))?.[0]
+  for (const call of ['GET /sent', 'PUT /sent', 'POST /files', 'PUT '])
+    for (const stack of ['site', 'site_old', '']) {
+      const [method = '', route] = call.split(' ')
+      const path = `/shoal/volumes/${volume}${route}?stack=${stack}`
+      const [status] = await world.atGate(1, path, '-X', method, '-H', `Authorization: Bearer ${token}`)
+      assert.equal(status, 403, `${call} as ${stack}`)
+    }
+  await world.remove('site_old')
+})
+
 test('a private image is pulled with the credentials that the stack was given', async () => {
   await using _ = await DebianRegistry.start(world.lab, 1, { address: '127.0.0.1', port: 5000, auth: true })
   const image = `${REGISTRY}/private`

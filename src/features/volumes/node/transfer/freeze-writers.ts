@@ -1,6 +1,6 @@
 import { freeze, isFrozen, thaw } from '../../../../../agent/engine/container/run/freezer.ts'
 import { createLatch } from '../../../../base/async/latch.ts'
-import type { VolumeHost } from '../volume-host.ts'
+import type { FreezeHost } from '../volume-host.ts'
 import { prepareWatchdogLogPath } from '../watchdog-log.ts'
 import { TEXT as WATCHDOG } from './thaw-watchdog.sh.js'
 
@@ -14,7 +14,7 @@ export interface Freeze {
 
 /** Freezes containers for at most `limitMs`. Containers that a user has paused stay paused afterwards. */
 export async function freezeWriters(
-  host: VolumeHost,
+  host: FreezeHost,
   containerIds: readonly string[],
   limitMs: number,
 ): Promise<Freeze> {
@@ -37,7 +37,7 @@ export async function freezeWriters(
 }
 
 async function freezeNow(
-  host: VolumeHost,
+  host: FreezeHost,
   containerIds: readonly string[],
   limitMs: number,
   onEnd: () => void,
@@ -76,7 +76,7 @@ async function freezeNow(
   throw failed.reason
 }
 
-function thawQuietly({ kernel, logger }: VolumeHost, cgroup: string): void {
+function thawQuietly({ kernel, logger }: FreezeHost, cgroup: string): void {
   try {
     thaw(kernel, cgroup)
   } catch (err) {

@@ -2,6 +2,8 @@ import { createReadStream, mkdirSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
+import { readSentRecord } from '../../../../../agent/engine/volume/sent-record.ts'
+import type { SentFiles } from '../../../../api/engine/sent-files.ts'
 import type { Volume } from '../../../../api/generated/objects.ts'
 import { hasFreezeLabel, settingsOf, volumeName } from '../../../../api/swarm/volume/volume-labels.ts'
 import { poll } from '../../../../base/async/poll.ts'
@@ -100,6 +102,10 @@ export class LocalSource implements TransferSource, AsyncDisposable {
     }
     this.#files = Object.values(facts).reduce((sum, { files }) => sum + files, 0)
     return facts
+  }
+
+  async sent(volumeId: string): Promise<SentFiles | undefined> {
+    return readSentRecord(this.#options.host.files, this.folderOf(volumeId))
   }
 
   async stamp(): Promise<number> {

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import type { SentFiles } from '../../../../api/engine/sent-files.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import { pipeBothWays } from './rsync.ts'
@@ -16,11 +17,14 @@ import {
  * optionally followed by a list that ends with an extra NUL, or by rsync's protocol.
  */
 
-const LINE_BYTES_MAX = 2 ** 20
+/** Room for the record of a folder's sent files. */
+const LINE_BYTES_MAX = 24 * 2 ** 20
+const UNKNOWN_CALL = 'the source does not know the call'
 
 type SourceRequest =
   | { readonly op: 'describe' | 'stamp' | 'before' | 'release' }
   | { readonly op: 'hold'; readonly sinceMs: number }
+  | { readonly op: 'sent'; readonly volumeId: string }
   | { readonly op: 'survey'; readonly volumeId: string; readonly query: FileScanQuery }
   | { readonly op: 'rsync'; readonly volumeId: string; readonly password: string }
 
@@ -46,8 +50,9 @@ export async function serveCall(source: TransferSource, connection: Duplex, cloc
       return await pipeline(withFinalNul(list), connection.resume()).catch(() => void connection.destroy())
     }
     if (call.op === 'hold') await source.hold(Number(call.sinceMs)).then(() => send({}))
+    else if (call.op === 'sent') send({ result: await source.sent(call.volumeId) })
     else if (['describe', 'stamp', 'before', 'release'].includes(call.op)) send({ result: await source[call.op]() })
-    else send({ error: `the source does not know the call ${call.op}: upgrade it` })
+    else send({ error: `${UNKNOWN_CALL} ${call.op}: upgrade it` })
   } catch (error) {
     send({ error: messageOf(error), isFreezeExpired: error instanceof FreezeExpiredError })
   }
@@ -63,6 +68,13 @@ export class RemoteSource implements TransferSource {
 
   describe(): Promise<Readonly<Record<string, VolumeStats>>> {
     return this.#call({ op: 'describe' })
+  }
+  sent(volumeId: string): Promise<SentFiles | undefined> {
+    return this.#call<SentFiles | undefined>({ op: 'sent', volumeId }).catch((error: unknown) => {
+      // Nodes before 0.5.0 keep no such record.
+      if (messageOf(error).startsWith(UNKNOWN_CALL)) return undefined
+      throw error
+    })
   }
   stamp(): Promise<number> {
     return this.#call({ op: 'stamp' })

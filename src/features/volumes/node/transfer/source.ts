@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream'
+import type { SentFiles } from '../../../../api/engine/sent-files.ts'
 import type { Labels } from '../../../../api/swarm/labels/label-values.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 
@@ -31,6 +32,8 @@ export interface TransferSource {
   folderOf?(volumeId: string): string
   /** Returns the size, file counts and labels of each volume, by volume id. */
   describe(): Promise<Readonly<Record<string, VolumeStats>>>
+  /** Returns what `shoal up` has sent to a volume; undefined if that is not known. */
+  sent(volumeId: string): Promise<SentFiles | undefined>
   /**
    * Flushes the data and returns a timestamp by the source's clock. Files that change later have at least this ctime.
    */

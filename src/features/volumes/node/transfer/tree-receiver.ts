@@ -1,4 +1,5 @@
 import { statfs } from 'node:fs/promises'
+import type { SentFiles } from '../../../../api/engine/sent-files.ts'
 import type { Volume } from '../../../../api/generated/objects.ts'
 import type { TransferProgress } from '../../../../api/generated/volumes.ts'
 import { dataEpoch } from '../../../../api/swarm/volume/data-epoch.ts'
@@ -30,6 +31,8 @@ export class TreeReceiver {
   readonly #options: TreeReceiverOptions
   readonly #pullers: TreePuller[] = []
   #facts: Readonly<Record<string, VolumeStats>> = {}
+  /** By volume id. Read before the files, since `shoal up` can cope with a record that is older than they are. */
+  readonly #sent = new Map<string, SentFiles | undefined>()
   /** The received data includes every change before this time, by the source's clock. */
   #sinceMs = 0
   #pass = { number: 0, bytes: 0, startedAtMs: 0 }
@@ -55,6 +58,7 @@ export class TreeReceiver {
     const { source } = this.#options
     const [facts, stampMs] = await Promise.all([source.describe(), source.stamp()])
     this.#facts = facts
+    for (const { id } of this.#options.volumes) this.#sent.set(id, await source.sent(id))
     await this.#open()
     let lastMs = await this.#runPass(puller => puller.first())
     this.#sinceMs = stampMs
@@ -88,6 +92,7 @@ export class TreeReceiver {
       await trees.complete(volume.id, treeId, {
         copyOf: { name: volumeName(volume), nodeId: host.nodeId },
         labels: this.#facts[volume.id]?.labels ?? {},
+        sent: this.#sent.get(volume.id),
         source: { epoch: dataEpoch(volume), sinceMs: this.#sinceMs },
       })
   }

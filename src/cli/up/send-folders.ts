@@ -1,0 +1,165 @@
+/** Sends the changes of a project's writable folders to their volumes. */
+import { createReadStream, statSync } from 'node:fs'
+import { basename } from 'node:path'
+import type { Readable } from 'node:stream'
+import { isDeepStrictEqual } from 'node:util'
+import { CHANGES_ENTRY, NOTHING_SENT, type FolderChanges, type SentFiles } from '../../api/engine/sent-files.ts'
+import type { StackRequest } from '../../api/engine/stack-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
+import { FOLDER_VERSION_LABEL } from '../../api/swarm/stack.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import { hasRemoteCode, isUnknownRoute } from '../../client/api-client.ts'
+import { nameOf } from '../../compose/convert/scope.ts'
+import type { Project } from '../../compose/project/adapt-project.ts'
+import type { DataFolder } from '../../compose/project/data-folders.ts'
+import { packTar } from '../../system/tar.ts'
+import type { CliContext } from '../cli-context.ts'
+import { compareFolder, isFile, type Comparison } from './compare-folder.ts'
+import { listFolder, localPathOf, type LocalFolder } from './local-folder.ts'
+
+export const OUTDATED_CLUSTER = `that needs ${versionNeeded('sent-folders')} on the managers and on the volume's node`
+
+/** A writable folder that the deployment mounts, beside its volume. */
+export interface FolderState {
+  readonly folder: DataFolder
+  /** The volume's name. */
+  readonly name: string
+  readonly local: LocalFolder
+  /** What has been sent; absent if that is not known. */
+  readonly sent?: SentFiles | undefined
+  /** Absent if the folder cannot be compared. Then `obstacle` says why, unless the volume has no record. */
+  readonly comparison?: Comparison
+  readonly obstacle?: string
+}
+
+export interface FolderOptions {
+  /** Set when deploying a followed stack's commit. */
+  readonly isUnattended?: boolean
+  /** The absolute paths of folders whose changes are sent although their volumes have no record. */
+  readonly sends?: readonly string[]
+}
+
+/** Compares each writable folder that the request mounts with its volume. Changes nothing. */
+export async function readFolders(
+  context: CliContext,
+  { stack, model, data }: Project,
+  { Services }: StackRequest,
+  { isUnattended: isCommit = false, sends = [] }: FolderOptions,
+): Promise<readonly FolderState[]> {
+  const mounted = (Services ?? []).flatMap(mountsOf).map(({ Source }) => Source)
+  const read = async (folder: DataFolder, name: string): Promise<FolderState> => {
+    const local = await listFolder(folder, { environment: context.environment, signal: context.signal, isCommit })
+    const api = context.api()
+    try {
+      const { Sent: sent } = await api.get(`${routeOf(name)}/sent`, { stack })
+      const before = sent ?? (sends.includes(folder.source) ? NOTHING_SENT : undefined)
+      if (before === undefined) return { folder, name, local }
+      if (local.problem !== undefined) return { folder, name, local, sent, obstacle: local.problem }
+      const find = async (Paths: readonly string[]) =>
+        (await api.post(`${routeOf(name)}/files`, { Paths }, { stack })).Files
+      return { folder, name, local, sent, comparison: await compareFolder(local, before, mountedIn(folder), find) }
+    } catch (error) {
+      if (!hasCode(error, 'api-error')) throw error
+      return { folder, name, local, obstacle: isOutdated(error) ? OUTDATED_CLUSTER : messageOf(error) }
+    }
+  }
+  const named = data.map(
+    folder => [folder, nameOf({ stack, model, isShoal: true }, folder.volume, model.volumes[folder.volume])] as const,
+  )
+  return Promise.all(named.filter(([, name]) => mounted.includes(name)).map(([folder, name]) => read(folder, name)))
+}
+
+/** An older daemon refuses a deployer the routes that it does not know. */
+export function isOutdated(error: unknown): boolean {
+  const isRefused = error instanceof ShoalError && error.kind === 'permission-denied'
+  return (
+    (isRefused && !hasRemoteCode(error, 'out-of-scope')) ||
+    isUnknownRoute(error) ||
+    hasRemoteCode(error, 'node-too-old')
+  )
+}
+
+/** The changes that will be sent; undefined if there are none, not even of the record. */
+export function updateOf({ comparison, sent }: FolderState): Comparison | undefined {
+  if (comparison === undefined || comparison.conflicts.length > 0) return undefined
+  return comparison.Changes.length > 0 || !isDeepStrictEqual(comparison.Sent.Files, sent?.Files)
+    ? comparison
+    : undefined
+}
+
+/**
+ * Labels each container with the versions of the folders that it mounts, so that changed files replace its task: most
+ * programs read their configuration only at the start. A folder that has never changed adds no label.
+ */
+export function withFolderVersions(
+  request: StackRequest,
+  folders: readonly FolderState[],
+  deployed: readonly Service[],
+): StackRequest {
+  const withVersions = (spec: ServiceSpec): ServiceSpec => {
+    const before = deployed.find(({ Spec }) => Spec?.Name === spec.Name)?.Spec?.TaskTemplate?.ContainerSpec?.Labels
+    const labels = folders.flatMap(state => {
+      const mounts = mountsOf(spec).filter(({ Source }) => Source === state.name)
+      const versions = new Map(Object.entries((updateOf(state)?.Sent ?? state.sent)?.Versions ?? {}))
+      const key = FOLDER_VERSION_LABEL + state.folder.volume
+      const known = new Set(mounts.flatMap(({ VolumeOptions }) => versions.get(VolumeOptions?.Subpath ?? '') ?? []))
+      const value = [...known].sort().join() || before?.[key]
+      return mounts.length === 0 || value === undefined ? [] : [[key, value] as const]
+    })
+    if (labels.length === 0) return spec
+    const container = spec.TaskTemplate?.ContainerSpec
+    const ContainerSpec = { ...container, Labels: { ...container?.Labels, ...Object.fromEntries(labels) } }
+    return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }
+  }
+  return folders.length === 0 ? request : { ...request, Services: request.Services?.map(withVersions) }
+}
+
+/** @throws ShoalError `volume-not-filled` */
+export async function sendFolders(context: CliContext, stack: string, folders: readonly FolderState[]): Promise<void> {
+  for (const state of folders) {
+    const update = updateOf(state)
+    if (update === undefined) continue
+    await sendChanges(context, state, update, { stack }).catch((error: unknown) => {
+      context.signal.throwIfAborted()
+      throw notSent(state.folder, messageOf(error))
+    })
+  }
+}
+
+export async function sendChanges(
+  context: CliContext,
+  { folder, name }: FolderState,
+  changes: FolderChanges,
+  query: { readonly stack: string; readonly node?: string },
+): Promise<void> {
+  const body = packChanges(folder, changes)
+  await context.api().json('PUT', `${routeOf(name)}/sent`, { query, body, signal: context.signal })
+}
+
+export function packChanges(folder: DataFolder, { Changes, Sent }: FolderChanges): Readable {
+  return packTar(async tar => {
+    await tar.add({ name: CHANGES_ENTRY }, JSON.stringify({ Changes, Sent }))
+    for (const [at, { Path, After }] of Changes.entries()) {
+      if (After === undefined || !isFile(After)) continue
+      const path = localPathOf(folder, Path)
+      await tar.addStream({ name: String(at), size: statSync(path).size }, createReadStream(path))
+    }
+  })
+}
+
+export function notSent({ path }: DataFolder, why: string): ShoalError {
+  return new ShoalError('failed-precondition', 'volume-not-filled', `nothing was deployed: cannot copy ${path}: ${why}`)
+}
+
+export function routeOf(volume: string): `/shoal/volumes/${string}` {
+  return `/shoal/volumes/${encodeURIComponent(volume)}`
+}
+
+function mountedIn({ content, source, subpaths }: DataFolder): readonly string[] {
+  return content === 'file' ? [basename(source)] : subpaths
+}
+
+function mountsOf({ TaskTemplate }: ServiceSpec) {
+  return TaskTemplate?.ContainerSpec?.Mounts ?? []
+}

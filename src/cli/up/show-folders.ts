@@ -1,0 +1,88 @@
+/** What `shoal up` says and asks about the writable folders of a project. */
+import { FOLDER, MISSING, type FileChange } from '../../api/engine/sent-files.ts'
+import type { StackPlan } from '../../api/engine/stack-json.ts'
+import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { printableLine } from '../../base/text/printable.ts'
+import { print, printError, type CliContext } from '../cli-context.ts'
+import type { Risk } from './check-plan.ts'
+import { updateOf, type FolderState } from './send-folders.ts'
+
+const FILES_SHOWN_MAX = 50
+
+/** Prints the plan for the folders, and why the changes of some are not sent. */
+export function printFolders(context: CliContext, folders: readonly FolderState[], plan: StackPlan): void {
+  for (const state of folders) {
+    const lines = isNew(state, plan) ? newVolumeLines(state) : changeLines(state)
+    if (lines.length > 0) print(context, lines.join('\n'))
+    const warning = isNew(state, plan) ? undefined : whyNotSent(state)
+    if (warning !== undefined) printError(context, `Warning: nothing of ${state.folder.path} is sent: ${warning}`)
+  }
+  const kept = folders.filter(state => !isNew(state, plan))
+  if (kept.length === 0) return
+  const list = kept.map(({ folder, name }) => `${folder.path} (volume ${name})`).join(', ')
+  print(context, `The cluster keeps the data of ${list}. ${copyHint(kept.length === 1 ? kept[0] : undefined)}`)
+}
+
+export function folderRisks(folders: readonly FolderState[], plan: StackPlan): readonly Risk[] {
+  return folders.flatMap((state): readonly Risk[] => {
+    const { path } = state.folder
+    const foreign = updateOf(state)?.foreign ?? []
+    const text = `${path} would replace ${namesOf(foreign)}, which came neither from git nor from this folder`
+    return isNew(state, plan) || foreign.length === 0 ? [] : [{ kind: 'folder', text }]
+  })
+}
+
+function isNew({ name }: FolderState, { NewVolumes }: StackPlan): boolean {
+  return NewVolumes?.some(({ Name }) => Name === name) === true
+}
+
+function newVolumeLines(state: FolderState): readonly string[] {
+  const { folder, name, local } = state
+  const files = [...local.files.values()].filter(({ Content }) => Content !== FOLDER).map(({ Path }) => `+ ${Path}`)
+  const start = `+ volume ${name} takes the place of ${folder.path}, and`
+  if (folder.isOfPreview) return [`${start} gets only the files that git tracks`, ...listed(files)]
+  if (folder.content === 'none') return [`${start} starts empty`, `    ${copyHint(state)}`]
+  return [`${start} is filled from it: nothing may write to it meanwhile`, ...listed(files)]
+}
+
+function changeLines(state: FolderState): readonly string[] {
+  const lineOf = ({ Path, Before, After }: FileChange): string => {
+    if (Path === '') return '~ its owner and mode'
+    const sign = After === undefined ? '-' : Before.Content === MISSING ? '+' : '~'
+    return `${sign} ${Path}${(After ?? Before).Content === FOLDER ? '/' : ''}`
+  }
+  const lines = updateOf(state)?.Changes.map(lineOf) ?? []
+  const title = `~ volume ${state.name} gets the changes of ${state.folder.path}, which a rollback does not undo`
+  return lines.length === 0 ? [] : [title, ...listed(lines)]
+}
+
+function whyNotSent({ folder, name, local, comparison, obstacle }: FolderState): string | undefined {
+  if (comparison !== undefined && comparison.conflicts.length > 0)
+    return (
+      `that would replace or delete ${namesOf(comparison.conflicts)}, which a container may have written in the ` +
+      `volume ${name}. If this folder has only local data, let git ignore it. Otherwise make those files the same ` +
+      'on both sides with shoal volume cp, and run the command again'
+    )
+  const hasFiles = local.problem !== undefined || [...local.files.keys()].some(path => path !== '')
+  if (comparison !== undefined || !hasFiles) return undefined
+  return (
+    obstacle ?? `its volume has no record of what was sent. To send changes from now on: shoal up --send ${folder.path}`
+  )
+}
+
+function copyHint(state: FolderState | undefined): string {
+  const [name, path] = [
+    state?.name ?? 'VOLUME',
+    state?.folder.content === 'file' ? '.' : (state?.folder.path ?? 'FOLDER'),
+  ]
+  return `Copy in: shoal volume cp FILE ${name}:/  Copy out: shoal volume cp ${name}:/ ${path}`
+}
+
+function listed(lines: readonly string[]): readonly string[] {
+  const more = lines.length > FILES_SHOWN_MAX ? [`and ${lines.length - FILES_SHOWN_MAX} more`] : []
+  return [...lines.slice(0, FILES_SHOWN_MAX), ...more].map(line => `    ${printableLine(line)}`)
+}
+
+function namesOf(paths: readonly string[]): string {
+  return printableLine(someNames(paths))
+}

@@ -1,0 +1,93 @@
+/** Folders of a project that its containers write too: their changes arrive, and what the containers wrote stays. */
+import assert from 'node:assert/strict'
+import { chmodSync, chownSync, mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { dispose } from '../../../support/dispose.ts'
+import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
+import { Lab, run } from '../../../support/lab.ts'
+import { importPostgres, PostgresWriter } from '../../../support/postgres.ts'
+
+const FAST = { update_config: { monitor: '1s' }, rollback_config: { monitor: '1s' } }
+
+let lab: Lab
+before(async () => {
+  lab = await Lab.up('shoalfolders', 2)
+  await Promise.all([importPostgres(lab, [1, 2]), lab.form(2, 1)])
+})
+after(async () => dispose(lab))
+
+test('changes arrive beside what the container writes, also after a move, and a rollback leaves them', async () => {
+  const project = new LabProject(lab, 'flow')
+  const inApp = (script: string): Promise<string> => project.run(`compose exec -T app sh -c '${script}'`)
+  for (const name of ['dags', 'consume']) mkdirSync(join(project.folder, name))
+  for (const name of ['dags', 'consume']) chownSync(join(project.folder, name), 1000, 1001)
+  chmodSync(join(project.folder, 'consume'), 0o770)
+  for (const name of ['a', 'b']) project.save(`${name}1`, `dags/${name}`)
+  const command = ['sh', '-c', 'while :; do echo line; sleep 0.1; done >>/dags/log']
+  // The image has an empty /tmp, whose owner and mode a new volume would get.
+  const app = { ...SLEEPER, user: '1000', command, volumes: ['./dags:/dags', './consume:/tmp'], deploy: FAST }
+  project.save({ services: { app } })
+  const said = await project.run('up -q')
+  assert.match(said, /Copy in: shoal volume cp FILE flow_consume-\w+:\/ +Copy out: .* \.\/consume/)
+  assert.equal(await inApp('touch /tmp/new; stat -c "%u:%g %a" /tmp'), '1000:1001 770')
+  assert.match(await project.run('up -q'), /is up to date/)
+
+  project.save('a2', 'dags/a')
+  project.save('c2', 'dags/c')
+  rmSync(join(project.folder, 'dags/b'))
+  assert.match(await project.run('up --dry-run', 2), /~ a\n +- b\n +\+ c\n[^]*a mounted folder have changed/)
+  assert.equal(await inApp('cat /dags/?'), 'a1b1')
+  await project.run('up -q')
+  assert.equal(await inApp('cat /dags/?; head -n 1 /dags/log'), 'a2c2line')
+
+  const [volume = ''] = /flow_dags-\w+/.exec(said) ?? []
+  const other = (await project.run("compose ps --format '{{.Node}}'")) === 'h1' ? 'h2' : 'h1'
+  await project.run(`volume move ${volume} --to ${other}`)
+  project.save('a3', 'dags/a')
+  await project.run('up -q')
+  assert.match(await project.run('stack rollback -q --detach=false flow'), /A rollback leaves the files in flow_/)
+  assert.equal(await inApp('cat /dags/?; echo theirs >/dags/d'), 'a3c2')
+
+  project.save('a4', 'dags/a')
+  project.save('d4', 'dags/d')
+  assert.match(await project.run('up -q'), /nothing of \.\/dags is sent: that would replace or delete d,/)
+  assert.equal(await inApp('cat /dags/?'), 'a3c2theirs')
+
+  // Shoal 0.4.0 kept no record.
+  rmSync(join(project.folder, 'dags/d'))
+  rmSync(join(lab.folder, other, 'data/volumes', volume, 'sent.json'))
+  project.save('a3', 'dags/a')
+  project.save('e5', 'dags/e')
+  assert.match(await project.run('up -q --yes'), /shoal up --send \.\/dags[^]*is up to date/)
+  await project.run('up -q --send ./dags')
+  assert.equal(await inApp('cat /dags/?'), 'a3c2theirs\ne5')
+  await project.run('compose down')
+})
+
+test("a laptop's PostgreSQL folder does not reach the one in production", async () => {
+  const project = new LabProject(lab, 'shop')
+  const db = { image: 'postgres', pull_policy: 'never', ports: ['5433:5432'], volumes: ['./postgres:/data'] }
+  project.save({ services: { db: { ...db, deploy: FAST } } })
+  await project.run('up -q')
+  await using writer = new PostgresWriter(lab, 5433)
+  await writer.progress()
+
+  const local = join(project.folder, 'postgres')
+  mkdirSync(local)
+  const bind = ['run', '--rm', '-v', `${local}:/data`, '--network', 'none', 'postgres', 'sh', '-c']
+  await lab.ok(
+    1,
+    ...bind,
+    'chown postgres /data; su postgres -c "/usr/lib/postgresql/15/bin/initdb --no-sync /data/pg"',
+  )
+  const container = await project.run('compose ps -q')
+  assert.match(await project.run('up -q --yes'), /nothing of \.\/postgres is sent: that would replace[^]*up to date/)
+
+  project.save('postgres\n', '.gitignore')
+  assert.equal((await run('git', ['init', '-q', project.folder])).status, 0)
+  assert.doesNotMatch(await project.run('up -q --yes'), /Warning: nothing|gets the changes/)
+  assert.equal(await project.run('compose ps -q'), container)
+  await writer.progress()
+  assert.equal((await writer.lost()).length, 0)
+})
