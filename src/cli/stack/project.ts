@@ -24,7 +24,7 @@ const HASH_LENGTH = 24
 
 export interface ReadOptions extends Pick<
   ProjectOptions,
-  'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths'
+  'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies'
 > {
   /** The folder of the first Compose file. */
   readonly folder: string
@@ -52,6 +52,7 @@ export async function readProject(
     unchanged,
     deployedVolumes,
     deployedPaths,
+    deployedCopies,
     info,
   }: ReadOptions,
 ): Promise<Project> {
@@ -72,6 +73,7 @@ export async function readProject(
     unchanged,
     deployedVolumes,
     deployedPaths,
+    deployedCopies,
     ...(usesStackSemantics !== true && { sops }),
   }
   const project = await sops.run(() => adaptProject(model, options))

@@ -206,7 +206,7 @@ export async function readDeployedConstraints(
   model: StackModel,
   running: readonly Service[],
   removed: RemovedServicesJson,
-): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths'>> {
+): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies'>> {
   const deployedPaths = running.flatMap(({ Spec }) => writableHostPaths(Spec))
   const hasHostData =
     deployedPaths.length > 0 || Object.values(model.services).some(({ volumes }) => volumes?.some(isHostData))
@@ -216,7 +216,12 @@ export async function readDeployedConstraints(
   ])
   const mounts = running.flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
   const deployedVolumes = new Set(mounts.map(({ Source = '' }) => nameInStack(stack, Source)))
-  return { unchanged, hostNodes, deployedVolumes, deployedPaths }
+  const copiesOf = ({ Spec }: Service): readonly string[] =>
+    (Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Target = '' }) =>
+      Type === 'image' ? Target : [],
+    )
+  const deployedCopies = new Map(running.map(service => [nameInFile(stack, service), copiesOf(service)]))
+  return { unchanged, hostNodes, deployedVolumes, deployedPaths, deployedCopies }
 }
 
 /**

@@ -25,11 +25,25 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
 
 export function folderRisks(folders: readonly FolderState[], plan: StackPlan): readonly Risk[] {
   return folders.flatMap((state): readonly Risk[] => {
-    const { path } = state.folder
-    const foreign = updateOf(state)?.foreign ?? []
-    const text = `${path} would replace ${namesOf(foreign)}, which came neither from git nor from this folder`
-    return isNew(state, plan) || foreign.length === 0 ? [] : [{ kind: 'folder', text }]
+    const text = isNew(state, plan) ? sourceCodeWarning(state) : foreignFilesWarning(state)
+    return text === undefined ? [] : [{ kind: 'folder', text }]
   })
+}
+
+/** A build context often holds data folders too, but git tracks nothing in them. */
+function sourceCodeWarning({ folder: { path, code }, local }: FolderState): string | undefined {
+  const hasTrackedFiles = [...local.files.values()].some(({ Origin }) => Origin === undefined)
+  if (code !== 'contains' && !(code === 'inside' && hasTrackedFiles)) return undefined
+  return (
+    `${path} is the project's source code. Its files, also those that git ignores, would be copied and would hide ` +
+    "the image's. If the mount is for development, remove it, or leave its Compose file out with -f"
+  )
+}
+
+function foreignFilesWarning(state: FolderState): string | undefined {
+  const foreign = updateOf(state)?.foreign ?? []
+  if (foreign.length === 0) return undefined
+  return `${state.folder.path} would replace ${namesOf(foreign)}, which came neither from git nor from this folder`
 }
 
 function isNew({ name }: FolderState, { NewVolumes }: StackPlan): boolean {

@@ -73,28 +73,35 @@ test('modes are those of git, so that another umask changes nothing; private fil
   assert.deepEqual(accessOf({ mode: 0o100666, ...user }, win32), { mode: 0o755, uid: 0, gid: 0 })
 })
 
-test('configuration without :ro is sent read-only, with a warning', async () => {
-  const cases: readonly (readonly [string, ProjectFiles])[] = [
-    ['./Caddyfile:/etc/caddy/Caddyfile', { Caddyfile: 'x' }],
-    ['./prometheus:/etc/prometheus', { 'prometheus/prometheus.yml': 'x' }],
-    ['./data/nginx:/etc/nginx/conf.d', { 'data/nginx/app.conf': 'x' }],
-    ['./db:/docker-entrypoint-initdb.d', { 'db/.gitkeep': '' }],
-    ['./checks:/checks', { 'checks/redis.sh': 'x' }],
+test('without :ro, a file, the folder of a global service and one deployed as a copy stay read-only', async () => {
+  const files = { Caddyfile: 'x', 'conf/a.conf': 'x' }
+  const deployedCopies = new Map([['web', ['/conf']]])
+  const cases: readonly (readonly [string, Options])[] = [
+    [mounting('./Caddyfile:/etc/caddy/Caddyfile'), {}],
+    [web('deploy: {mode: global}, volumes: ["./conf:/conf"]'), {}],
+    [mounting('./conf:/conf'), { deployedCopies }],
+    [mounting('./conf:/conf'), { deployedCopies, localNode: 'n1' }],
   ]
-  for (const [mount, files] of cases)
-    assert.match((await adapt(mounting(mount), files)).warnings.join(), /is sent as a read-only copy/, mount)
+  for (const [compose, options] of cases)
+    assert.match((await adapt(compose, files, options)).warnings.join(), /is sent as a read-only copy/, compose)
+  assert.equal((await adapt(mounting('./conf:/conf:rw'), files, { deployedCopies })).data.length, 1)
 })
 
 test('writable mounts that cannot become a volume are refused with the remedy that fits', async () => {
-  const code = { 'app/main.py': 'x' }
   const cases: readonly (readonly [string, ProjectFiles, RegExp])[] = [
-    [mounting('./app:/app'), code, /source code: write "\.\/app:\/app:ro", or COPY/],
-    [web('build: {}, volumes: [".:/app"]'), code, /for development.*compose\.override\.yaml.*up -f compose\.yaml/],
-    [mounting('.:/data'), {}, /is writable/],
-    [web('deploy: {mode: global}, volumes: ["./pg:/var/lib/pg"]'), {}, /like data.*"pg:\/var\/lib\/pg"/],
+    [web('deploy: {mode: global}, volumes: ["./pg:/var/lib/pg"]'), {}, /is writable.*"pg:\/var\/lib\/pg"/],
     [mounting('../home:/data'), { '../home/key': 'x' }, /outside the project, so its files are not sent/],
   ]
   for (const [compose, files, remedy] of cases) assert.match(await refusal(compose, files), remedy)
+})
+
+test('a folder is source code by its place, whatever its files are', async () => {
+  const codeOf = async (keys: string): Promise<unknown> =>
+    (await adapt(web(keys), { 'app/main.py': 'x' })).data[0]?.code
+  assert.equal(await codeOf('volumes: [".:/app"]'), 'contains')
+  assert.equal(await codeOf('build: app, volumes: ["./app:/app"]'), 'contains')
+  assert.equal(await codeOf('build: {}, volumes: ["./app:/app"]'), 'inside')
+  assert.equal(await codeOf('volumes: ["./app:/app"]'), undefined)
 })
 
 test('a writable folder or file with data becomes a volume, which is filled with what it has', async () => {
@@ -104,6 +111,8 @@ test('a writable folder or file with data becomes a volume, which is filled with
     ['~/.app/state:/state', {}, 'none', undefined],
     ['./certs:/etc/letsencrypt', { 'certs/a.pem': 'x' }, 'folder', undefined],
     ['./config:/config', { 'config/a.yaml': 'x' }, 'folder', undefined],
+    ['./conf.d:/etc/nginx/conf.d', { 'conf.d/a.conf': 'x' }, 'folder', undefined],
+    ['./dags:/opt/dags', { 'dags/daily.py': 'x' }, 'folder', undefined],
     ['./app.db:/app/app.db', { 'app.db': 'x' }, 'file', 'app.db'],
   ]
   for (const [mount, files, content, subpath] of cases) {
@@ -254,12 +263,6 @@ test('a fault in an anchor is reported once', async () => {
   assert.match(said, /^compose.yaml:2:\d+: services.a.network_mode: [^\n]*$/)
 })
 
-test('a mount of the override file is told how to leave that out', async () => {
-  const files = { 'compose.override.yml': mounting('./src:/src'), 'src/a.py': 'x' }
-  const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yml'] })
-  assert.match(said, /`shoal up -f compose\.yml` leaves this file out/)
-})
-
 test('on the only node, what cannot travel stays a bind mount, and its service stays on that node', async () => {
   const { volumes, deploy } = webOf(await adapt(mounting('./data:/data'), {}, { localNode: 'n1', nodeCount: 1 }))
   assert.deepEqual([volumes?.[0]?.type, volumes?.[0]?.bind], ['bind', { create_host_path: true }])
@@ -292,7 +295,6 @@ test('a data folder that the deployed stack writes stays a bind mount on its nod
 
 test('a missing source, a dangling link and a huge source are refused', async () => {
   assert.match(await refusal(mounting('./a.conf:/etc/a.conf')), /:1:\d+: .*\.\/a\.conf does not exist/)
-  assert.match(await refusal(mounting('./sql:/docker-entrypoint-initdb.d')), /does not exist/)
   assert.match(await refusal(mounting('./a:/a:ro'), { a: { link: 'b' } }), /symbolic link to nothing/)
   using folder = new ProjectFolder({ 'compose.yaml': mounting('./videos:/videos:ro'), 'videos/a': '' })
   truncateSync(join(folder.path, 'videos/a'), TREE_BYTES_MAX + 1)
@@ -345,7 +347,7 @@ test('only servers that share nothing with their successor start it first', asyn
     webOf(await adapt(`${web(keys)}\nvolumes: {vol: }`, { 'site/a': 'x' })).deploy?.update_config?.order
   for (const keys of [
     'ports: [80]',
-    'expose: [80], volumes: ["./site:/etc/site"]',
+    'expose: [80], volumes: ["./site:/etc/site:ro"]',
     'expose: [80], x-shoal-http: a.test',
   ])
     assert.equal(await orderOf(keys), 'start-first', keys)
@@ -399,12 +401,6 @@ test('for stack deploy only what says :ro travels; the rest stays a path of the 
   )
 })
 
-test('the remedy for an override file names the file for production beside it', async () => {
-  const files = { 'compose.override.yaml': mounting('./src:/src'), 'src/a.py': 'x', 'compose.prod.yaml': web('') }
-  const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yaml'] })
-  assert.match(said, /`shoal up -f compose\.yaml -f compose\.prod\.yaml` leaves this file out/)
-})
-
 test('a file whose services all have profiles names them', async () => {
   const { model } = await adapt(web('profiles: [web, all]'))
   assert.match(model.warnings.join(), /choose among web, all with --profile/)
@@ -444,11 +440,11 @@ test("x-shoal-http names the file's own secrets by their keys, and others as the
   assert.deepEqual([labels?.['shoal.http.auth'], labels?.['shoal.http.tls']], ['secret:shop_users', 'secret:wildcard'])
 })
 
-test('a folder that was deployed as a volume stays one when it gets source code', async () => {
-  const compose = mounting('./dags:/opt/dags')
-  const first = await adapt(compose, { 'dags/': '' })
+test('a file that was deployed as a volume stays one when it gets content', async () => {
+  const compose = mounting('./state:/state')
+  const first = await adapt(compose, { state: '' })
   const deployedVolumes = new Set(Object.keys(first.model.volumes))
-  assert.deepEqual(webOf(await adapt(compose, { 'dags/daily.py': 'pass' }, { deployedVolumes })), webOf(first))
+  assert.deepEqual(webOf(await adapt(compose, { state: 'x' }, { deployedVolumes })), webOf(first))
 })
 
 test('a read-only folder outside the project is accepted while it has nothing to give away', async () => {

@@ -11,9 +11,9 @@ import { clusterKey, withClusterNames } from './cluster-names.ts'
 import { withBoundFolders, withDataVolumes, type DataFolder } from './data-folders.ts'
 import { withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
-import { DATA_PURPOSES, PURPOSES } from './mount-purpose.ts'
 import { writtenSources } from './relative-mounts.ts'
 import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
+import { foldersKeptAsCopies, isWritten, type DeployedCopies } from './written-mounts.ts'
 
 export interface ProjectOptions extends ClusterFacts {
   readonly stack: string
@@ -31,6 +31,7 @@ export interface ProjectOptions extends ClusterFacts {
   readonly deployedVolumes?: ReadonlySet<string> | undefined
   /** The host paths that the deployed stack writes. */
   readonly deployedPaths?: readonly string[] | undefined
+  readonly deployedCopies?: DeployedCopies | undefined
 }
 export interface Project {
   readonly stack: string
@@ -52,11 +53,12 @@ export interface Project {
 export function adaptProject(loaded: StackModel, options: ProjectOptions): Project {
   const faults = new Faults()
   const root = rootOf(realpathSync.native(options.folder))
-  const shipper = new MountShipper({ ...options, root }, faults)
+  const copies = foldersKeptAsCopies(loaded, options.deployedCopies)
+  const shipper = new MountShipper({ ...options, root, copies }, faults)
   const adapted =
     options.usesStackSemantics === true
-      ? { model: shipper.ship(loaded, writtenSources(loaded, PURPOSES)), data: [], keepsImageVolumes: [] }
-      : applyComposeSemantics(loaded, { ...options, root }, shipper, faults)
+      ? { model: shipper.ship(loaded, writtenSources(loaded)), data: [], keepsImageVolumes: [] }
+      : applyComposeSemantics(loaded, { ...options, root, copies }, shipper, faults)
   checkConversion(adapted.model, options.stack, faults)
   faults.throwAny()
   return { stack: options.stack, ...adapted, folders: shipper.folders, warnings: faults.warnings }
@@ -64,7 +66,7 @@ export function adaptProject(loaded: StackModel, options: ProjectOptions): Proje
 
 function applyComposeSemantics(
   loaded: StackModel,
-  options: ProjectOptions & { readonly root: string },
+  options: ProjectOptions & { readonly root: string; readonly copies: ReadonlySet<string> },
   shipper: MountShipper,
   faults: Faults,
 ): Pick<Project, 'model' | 'data' | 'keepsImageVolumes'> {
@@ -77,7 +79,7 @@ function applyComposeSemantics(
       ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
       : { model: named, folders: [] }
   const placed = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
-  const written = writtenSources(named, DATA_PURPOSES)
+  const written = writtenSources(named, mount => isWritten(mount, options.copies))
   return {
     model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack),
     data,

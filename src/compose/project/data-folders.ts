@@ -1,6 +1,6 @@
 /** Writable relative mounts such as `./data`, which become volumes because the nodes lack the project's folder. */
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
-import { basename, join, relative, sep } from 'node:path'
+import { existsSync, realpathSync } from 'node:fs'
+import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { previewIdOf } from '../../api/swarm/labels/preview.ts'
 import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
@@ -10,9 +10,8 @@ import { reporterAt } from './reporter.ts'
 import { withConstraint, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
-import { DATA_PURPOSES } from './mount-purpose.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
-import { purposeOrData } from './relative-mounts.ts'
+import { hasFiles, isWritten, kindOf } from './written-mounts.ts'
 
 /** A folder or file of the project whose data a volume keeps. */
 export interface DataFolder {
@@ -30,6 +29,8 @@ export interface DataFolder {
   readonly isInGit: boolean
   /** A preview gets only files that git tracks, and so none of the project's data. */
   readonly isOfPreview: boolean
+  /** Whether it contains the Compose file or the build context of a service that mounts it, or lies in that context. */
+  readonly code?: 'contains' | 'inside' | undefined
 }
 
 interface ProjectLayout {
@@ -42,6 +43,8 @@ interface ProjectLayout {
   /** The host paths that the deployed stack writes. */
   readonly deployedPaths?: readonly string[] | undefined
   readonly hostNodes?: HostNodes | undefined
+  /** The folders without `:ro` that get no volume. */
+  readonly copies?: ReadonlySet<string>
 }
 
 interface RelativeMount {
@@ -156,12 +159,11 @@ function outermostData(uses: readonly RelativeMount[], layout: ProjectLayout): r
   )
 }
 
-function isData({ mount, service, source }: RelativeMount, { folder, deployedVolumes }: ProjectLayout): boolean {
-  if (mount.read_only === true || isWithin(source, folder)) return false
-  const build = service.build && { build: { context: folder, ...service.build } }
-  // A mount that is already deployed as a volume stays one, even if its folder no longer looks like data.
+function isData({ mount, service, source }: RelativeMount, layout: ProjectLayout): boolean {
+  const { folder, deployedVolumes, copies = new Set() } = layout
+  // A file that is already deployed as a volume stays one, even if it no longer looks like data.
   const isDeployed = deployedVolumes?.has(volumeKeyOf(mount, folder)) === true
-  if (!isDeployed && !DATA_PURPOSES.includes(purposeOrData(mount, { ...service, ...build }))) return false
+  if (mount.read_only === true || !(isDeployed || isWritten(mount, copies))) return false
   const kind = kindOf(source)
   // A preview gets none of the project's data. A folder's volume can start empty, but a single file's cannot.
   return kind === 'file' ? !isOfPreview(service) : kind !== 'other'
@@ -186,7 +188,18 @@ function dataFolderOf(
     subpaths: [...new Set(inner.map(use => withSlashes(relative(source, use.source))))].sort(),
     isInGit,
     isOfPreview: isOfPreview(service),
+    code: codeIn(source, uses, folder),
   }
+}
+
+function codeIn(source: string, uses: readonly RelativeMount[], folder: string): DataFolder['code'] {
+  const contexts = uses
+    .flatMap(({ source: mounted, service: { build } }) =>
+      mounted === source && build ? (build.context ?? folder) : [],
+    )
+    .filter(context => isAbsolute(context))
+  if ([folder, ...contexts].some(each => isWithin(source, each))) return 'contains'
+  return contexts.some(context => isWithin(context, source)) ? 'inside' : undefined
 }
 
 /** Derives the volume's key from the relative path, so that it is the same on every computer. */
@@ -210,30 +223,6 @@ function asVolume(mount: MountModel, folders: readonly DataFolder[]): MountModel
     ...(isReadOnly === true && { read_only: true }),
     ...(subpath !== '' && { volume: { subpath, nocopy: true } }),
   }
-}
-
-function kindOf(source: string): 'missing' | 'folder' | 'file' | 'other' {
-  try {
-    const stats = statSync(source, { throwIfNoEntry: false })
-    if (stats === undefined) return 'missing'
-    return stats.isDirectory() ? 'folder' : stats.isFile() ? 'file' : 'other'
-  } catch {
-    return 'other'
-  }
-}
-
-function hasFiles(folder: string): boolean {
-  try {
-    return readdirSync(folder).some(name => !isPlaceholder(name))
-  } catch {
-    // A database's folder is often unreadable to the user. Assume that it has files; the copy reports the error.
-    return true
-  }
-}
-
-/** git keeps an empty folder only with such a file in it. A database would refuse a folder that has one. */
-export function isPlaceholder(name: string): boolean {
-  return /^\.(gitkeep|gitignore|keep|DS_Store)$/.test(name)
 }
 
 function isOfPreview({ deploy }: ServiceModel): boolean {

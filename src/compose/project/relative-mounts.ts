@@ -1,15 +1,12 @@
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
-import { basename, join, posix, relative as pathFrom, sep } from 'node:path'
+import { posix, relative as pathFrom, sep } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
-import type { MountModel, ServiceModel } from '../model-service.ts'
+import type { MountModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import type { Reporter } from './reporter.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
-import { isBuiltFrom, isDataFile, purposeOf, type Purpose } from './mount-purpose.ts'
 import { slug } from './names.ts'
-
-const OVERRIDE_FILE = /\.override(\.ya?ml)$/
-const PRODUCTION_NAMES = ['prod', 'production', 'deploy']
+import { isDataFile, isWritten } from './written-mounts.ts'
 
 export interface MountRules {
   /** The folder of the first Compose file. */
@@ -21,6 +18,8 @@ export interface MountRules {
   /** As for `stack deploy`: only `:ro` mounts are sent to the cluster; the others stay paths on the nodes. */
   readonly usesStackSemantics?: boolean | undefined
   readonly written: readonly WrittenSource[]
+  /** The folders that are sent although they lack `:ro`. */
+  readonly copies: ReadonlySet<string>
 }
 /** A source that a service keeps data in. */
 export interface WrittenSource {
@@ -41,25 +40,19 @@ export interface Shipment {
 const MISSING = 'does not exist'
 const NODE_PATH_HINT = 'or give an absolute path that the nodes have'
 
-/** The sources of the relative mounts that services write to. @param purposes the purposes that count as writing */
-export function writtenSources({ services }: StackModel, purposes: readonly Purpose[]): readonly WrittenSource[] {
-  return Object.entries(services).flatMap(([name, service]) =>
-    (service.volumes ?? []).flatMap(mount => {
+/** The sources of the relative mounts without `:ro`. @param writes selects those that count as written */
+export function writtenSources(
+  { services }: StackModel,
+  writes: (mount: MountModel) => boolean = () => true,
+): readonly WrittenSource[] {
+  return Object.entries(services).flatMap(([service, { volumes = [] }]) =>
+    volumes.flatMap(mount => {
       const { source = '', relative, read_only: isReadOnly } = mount
-      const isWritten =
-        relative !== undefined && isReadOnly !== true && purposes.includes(purposeOrData(mount, service))
-      return isWritten ? [{ service: name, source, path: relative.path }] : []
+      return relative !== undefined && isReadOnly !== true && writes(mount)
+        ? { service, source, path: relative.path }
+        : []
     }),
   )
-}
-
-export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose {
-  try {
-    return purposeOf(mount, service)
-  } catch {
-    // An unreadable source is probably a database's data.
-    return 'data'
-  }
 }
 
 /**
@@ -67,16 +60,15 @@ export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose
  * unchanged. `bind`: it stays a bind mount, pinned to this computer. Undefined: it is refused.
  */
 export function decideMount(
-  use: MountUse,
+  mount: MountModel,
   rules: MountRules,
   reporter: Reporter,
 ): Shipment | 'keep' | 'bind' | undefined {
-  if (use.mount.relative === undefined) return 'keep'
-  if (rules.usesStackSemantics === true) return shipIfPossible(use, rules, reporter)
-  const { mount } = use
-  const shown = mount.relative?.path ?? ''
+  if (mount.relative === undefined) return 'keep'
+  if (rules.usesStackSemantics === true) return shipIfPossible(mount, rules, reporter)
+  const shown = mount.relative.path
   try {
-    const found = examine(use, rules)
+    const found = examine(mount, rules)
     if (typeof found !== 'string') {
       for (const warning of warningsOf(mount, found.tree, rules)) reporter.warn([], `${shown} ${warning}`)
       return found
@@ -97,13 +89,13 @@ export function decideMount(
 }
 
 /** Sends a read-only mount if possible. Other mounts stay unchanged, and the conversion warns about them. */
-function shipIfPossible(use: MountUse, rules: MountRules, reporter: Reporter): Shipment | 'keep' {
-  if (use.mount.read_only !== true) return 'keep'
-  const shown = use.mount.relative?.path ?? ''
+function shipIfPossible(mount: MountModel, rules: MountRules, reporter: Reporter): Shipment | 'keep' {
+  if (mount.read_only !== true) return 'keep'
+  const shown = mount.relative?.path ?? ''
   try {
-    const found = examine(use, rules)
+    const found = examine(mount, rules)
     if (typeof found === 'string') reporter.warn([], `${shown} ${found}`)
-    else for (const warning of warningsOf(use.mount, found.tree, rules)) reporter.warn([], `${shown} ${warning}`)
+    else for (const warning of warningsOf(mount, found.tree, rules)) reporter.warn([], `${shown} ${warning}`)
     return typeof found === 'string' ? 'keep' : found
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
@@ -112,16 +104,18 @@ function shipIfPossible(use: MountUse, rules: MountRules, reporter: Reporter): S
 }
 
 /** @returns the shipment, or a message that says why the source cannot be sent */
-function examine(use: MountUse, rules: MountRules): Shipment | string {
-  const { source = '', read_only: isReadOnly } = use.mount
-  const purpose = isReadOnly === true ? 'configuration' : purposeOf(use.mount, use.service)
-  if (purpose !== 'configuration')
-    return `is writable, and what a node writes cannot come back to this computer. ${remedyFor(purpose, use)}`
+function examine(mount: MountModel, rules: MountRules): Shipment | string {
+  const { source = '', target, relative } = mount
+  if (isWritten(mount, rules.copies))
+    return (
+      'is writable, and cannot become a volume for this service. ' +
+      `If it only reads it, write "${relative?.path}:${target}:ro"; otherwise use ${namedVolumeAdvice(mount)}`
+    )
   const written = rules.written.find(other => isWithin(other.source, source) || isWithin(source, other.source))
   if (written !== undefined)
     return (
       `would be a copy, which lacks what ${written.service} writes to ${written.path}: ` +
-      `give both the same named volume for ${written.path}`
+      `give both the same named volume for ${written.path}, or mount that with :ro too`
     )
   if (!existsSync(source))
     return lstatSync(source, { throwIfNoEntry: false }) === undefined
@@ -170,47 +164,6 @@ function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { ro
             `${firstAndCount(escapingLinks.map(({ name }) => name))}`,
         ]),
   ]
-}
-
-interface MountUse {
-  readonly mount: MountModel
-  readonly service: ServiceModel
-  /** The stack file, as messages name it. */
-  readonly file: string
-  /** The folder of the first Compose file. */
-  readonly folder: string
-}
-
-/** Advice for the error message: what the user should put in place of a writable relative mount. */
-function remedyFor(purpose: Purpose, { mount, service, file, folder }: MountUse): string {
-  const readOnly = `"${mount.relative?.path}:${mount.target}:ro"`
-  const upCommand = (main: string): string => `\`shoal up -f ${main}\``
-  if (OVERRIDE_FILE.test(file)) {
-    const main = upCommand(withProduction(file, folder))
-    if (purpose === 'source') return `It looks like source code for development: ${main} leaves this file out`
-    const otherwise = remedyFor(purpose, { mount, service, file: '', folder })
-    return `If this file is for development, ${main} leaves it out. ${otherwise}`
-  }
-  if (purpose === 'data') return `It looks like data, so use ${namedVolumeAdvice(mount)}`
-  if (purpose !== 'source')
-    return `If the service only reads it, write ${readOnly}; otherwise use ${namedVolumeAdvice(mount)}`
-  if (!isBuiltFrom(mount.source ?? '', service))
-    return `It looks like source code: write ${readOnly}, or COPY it in the service's Dockerfile and remove the line`
-  return (
-    'It looks like source code for development: let the Dockerfile COPY it, and remove the line or move it to ' +
-    `${file.replace(/(\.ya?ml)?$/, '.override$1')}, which ${upCommand(file)} leaves out. ` +
-    `To send it as it is, write ${readOnly}`
-  )
-}
-
-/**
- * The `-f` arguments to suggest for deploying without an override file: the main file, plus a production file if there
- * is one, because the main file alone often lacks `image`.
- */
-function withProduction(override: string, folder: string): string {
-  const siblings = PRODUCTION_NAMES.map(name => override.replace(OVERRIDE_FILE, `.${name}$1`))
-  const production = siblings.filter(file => existsSync(join(folder, basename(file)))).slice(0, 1)
-  return [override.replace(OVERRIDE_FILE, '$1'), ...production].join(' -f ')
 }
 
 /** Suggests a volume named after the source, so that services that share a folder get the same volume. */

@@ -98,26 +98,20 @@ export class MountShipper {
     rules: MountRules,
   ): ServiceModel {
     if (service.volumes?.some(({ relative }) => relative !== undefined) !== true) return service
-    const build = service.build && { build: { context: rules.folder, ...service.build } }
     const volumes = new Map<number, MountModel>()
     let result = service
     for (const [at, mount] of service.volumes.entries()) {
       const path = ['services', name, 'volumes', at]
       const reporter = reporterAt(model, this.#faults, path)
-      const use = {
-        mount,
-        service: { ...service, ...build },
-        file: model.placeOf(path)?.file ?? 'compose.yaml',
-        folder: rules.folder,
-      }
-      const decided = decideMount(use, rules, reporter)
+      const decided = decideMount(mount, rules, reporter)
       if (decided === 'keep') volumes.set(at, mount)
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount
         volumes.set(at, { ...bind, bind: { create_host_path: true, ...bind.bind } })
         result = withConstraint(result, `node.id==${this.#options.localNode}`)
       } else if (decided !== undefined) {
-        const isFromProduction = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(use.file)
+        const file = model.placeOf(path)?.file ?? ''
+        const isFromProduction = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(file)
         const inline = this.#asConfigOrSecret(decided, mount, reporter, isFromProduction)
         if (inline === undefined) {
           warnOfEncrypted(decided, reporter)

@@ -65,6 +65,32 @@ test('changes arrive beside what the container writes, also after a move, and a 
   await project.run('compose down')
 })
 
+test('source code is copied only after a yes, and a folder that is deployed read-only stays so', async () => {
+  const project = new LabProject(lab, 'code')
+  const mount = (text: string): void =>
+    project.save({ services: { app: { ...SLEEPER, volumes: [text], deploy: FAST } } })
+  mount('.:/app')
+  assert.match(await project.run('up -q', 1), /\. is the project's source code[^]*add --yes/)
+  mkdirSync(join(project.folder, 'conf.d'))
+  project.save('1', 'conf.d/a.conf')
+  mount('./conf.d:/etc/nginx/conf.d:ro')
+  await project.run('up -q')
+  // Shoal 0.4.0 deployed this mount as the one above.
+  mount('./conf.d:/etc/nginx/conf.d')
+  assert.match(await project.run('up -q'), /is sent as a read-only copy[^]*is up to date/)
+  await project.run('compose down')
+})
+
+test('a preview gets only the files that git tracks', async () => {
+  const project = new LabProject(lab, 'site')
+  mkdirSync(join(project.folder, 'pages'))
+  for (const name of ['tracked', 'upload']) project.save(name, `pages/${name}`)
+  project.save({ services: { app: { ...SLEEPER, volumes: ['./pages:/pages'], deploy: FAST } } })
+  assert.equal((await run('sh', ['-c', 'cd "$0" && git init -q && git add pages/tracked', project.folder])).status, 0)
+  await project.run('up -q --preview pr-1')
+  assert.equal(await project.run('compose -p site-pr-1 exec -T app ls /pages'), 'tracked')
+})
+
 test("a laptop's PostgreSQL folder does not reach the one in production", async () => {
   const project = new LabProject(lab, 'shop')
   const db = { image: 'postgres', pull_policy: 'never', ports: ['5433:5432'], volumes: ['./postgres:/data'] }

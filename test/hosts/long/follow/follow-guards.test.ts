@@ -49,7 +49,6 @@ test('a commit reads no file and no variable of the host, and runs no command th
     'unset variable': [sleeperFile('hostname: a${OF_THE_DAEMON}'), /not set[^]*commit the \.env/],
     'age key': [sleeperFile('hostname: ${SHOAL_AGE_KEY:?unset}'), /unset/],
     'mounted link': [sleeperFile('volumes: ["./link:/a:ro"]'), /link to nothing/, { link: { link: outside } }],
-    'writable code': [sleeperFile('volumes: ["./src:/app"]'), /is writable/, { 'src/main.py': 'pass' }],
     context: [built(outside), /outside/],
     'further context': [built(`{ context: ., additional_contexts: { more: ${outside} } }`), /outside/, copying],
     'registry login': [built('{ context: ., args: [DOCKER_AUTH_CONFIG] }'), /cannot have DOCKER_AUTH_CONFIG/],

@@ -1,0 +1,73 @@
+/** Tells the relative mounts that services write from those that are sent as read-only copies. */
+import { readdirSync, statSync } from 'node:fs'
+import { basename } from 'node:path'
+import type { MountModel } from '../model-service.ts'
+import type { StackModel } from '../model.ts'
+
+const DATA_FILE = /\.(db|sqlite3?|log|rdb|aof|pid|sock)$|^(acme|db|data|database)\.json$/i
+/**
+ * Names of configuration files and scripts, which should exist in the project: a missing one is not taken for a folder.
+ * Compose would create one in its place.
+ */
+const CONFIG_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
+
+/** By a service's name in the file: the targets at which its deployed version mounts a read-only copy. */
+export type DeployedCopies = ReadonlyMap<string, readonly string[]>
+
+/**
+ * Whether a service may write to a relative mount. A folder without `:ro` is writable. A single file is writable only
+ * with `:rw`, or if it is empty or named like data; others become configs and secrets, which any node can mount.
+ * @param copies the result of `foldersKeptAsCopies()`
+ */
+export function isWritten(mount: MountModel, copies: ReadonlySet<string>): boolean {
+  const { source = '', target = '', relative, read_only: isReadOnly } = mount
+  if (relative === undefined || isReadOnly === true) return false
+  const kind = kindOf(source)
+  if (kind === 'missing') return !CONFIG_FILE.test(target)
+  if (relative.asksToWrite || kind === 'other') return true
+  if (kind === 'folder') return !copies.has(source)
+  return isDataFile(source) || isDataFile(target) || (statSync(source).size === 0 && !CONFIG_FILE.test(target))
+}
+
+/**
+ * The sources that are sent read-only although they lack `:ro`: those that are deployed so, since a volume would
+ * replace and move their tasks, and those of global services, whose nodes cannot share a volume.
+ */
+export function foldersKeptAsCopies({ services }: StackModel, deployed?: DeployedCopies): ReadonlySet<string> {
+  const sources = Object.entries(services).flatMap(([name, { volumes = [], deploy }]) =>
+    volumes.flatMap(({ source = '', target = '', relative, read_only: isReadOnly }) => {
+      if (relative === undefined || isReadOnly === true) return []
+      const isDeployed = deployed?.get(name)?.includes(target) === true
+      return isDeployed || (deploy?.mode?.startsWith('global') === true && hasFiles(source)) ? source : []
+    }),
+  )
+  return new Set(sources)
+}
+
+export function isDataFile(path: string): boolean {
+  return DATA_FILE.test(basename(path))
+}
+
+export function kindOf(source: string): 'missing' | 'folder' | 'file' | 'other' {
+  try {
+    const stats = statSync(source, { throwIfNoEntry: false })
+    if (stats === undefined) return 'missing'
+    return stats.isDirectory() ? 'folder' : stats.isFile() ? 'file' : 'other'
+  } catch {
+    return 'other'
+  }
+}
+
+export function hasFiles(folder: string): boolean {
+  try {
+    return readdirSync(folder).some(name => !isPlaceholder(name))
+  } catch {
+    // A database's folder is often unreadable to the user. Assume that it has files; the copy reports the error.
+    return true
+  }
+}
+
+/** git keeps an empty folder only with such a file in it. A database would refuse a folder that has one. */
+export function isPlaceholder(name: string): boolean {
+  return /^\.(gitkeep|gitignore|keep|DS_Store)$/.test(name)
+}
