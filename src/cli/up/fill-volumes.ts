@@ -11,6 +11,7 @@ import type { Project } from '../../compose/project/adapt-project.ts'
 import { packTar } from '../../system/tar.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { packOne } from '../copy/pack-path.ts'
+import { NO_ORIGIN, withOrigin } from './compare-folder.ts'
 import { isOutdated, notSent, OUTDATED_CLUSTER, routeOf, sendChanges, type FolderState } from './send-folders.ts'
 
 /** Timeout for a node to report a filled volume to the leader, which normally takes under a second. */
@@ -119,8 +120,10 @@ async function recordFill(
   fill: VolumeFill,
   query: { readonly stack: string; readonly node: string },
 ): Promise<boolean> {
-  const { folder, local, sent = NOTHING_SENT } = fill
-  const Sent = { Serial: sent.Serial + 1, Files: [...local.files.values()], Versions: {} }
+  const { folder, local, bound, sent = NOTHING_SENT } = fill
+  // Containers have written the files of a folder that was a bind mount.
+  const Files = [...local.files.values()].map(file => (bound && file.Path !== '' ? withOrigin(file, NO_ORIGIN) : file))
+  const Sent = { Serial: sent.Serial + 1, Files, Versions: {} }
   try {
     await sendChanges(context, fill, { Changes: [], Sent }, query)
     return true

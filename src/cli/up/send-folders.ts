@@ -1,6 +1,6 @@
 /** Sends the changes of a project's writable folders to their volumes. */
 import { createReadStream, statSync } from 'node:fs'
-import { basename } from 'node:path'
+import { basename, posix } from 'node:path'
 import type { Readable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import { CHANGES_ENTRY, NOTHING_SENT, type FolderChanges, type SentFiles } from '../../api/engine/sent-files.ts'
@@ -15,6 +15,7 @@ import type { Project } from '../../compose/project/adapt-project.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { packTar } from '../../system/tar.ts'
 import type { CliContext } from '../cli-context.ts'
+import { withSlashes } from '../local-files.ts'
 import { compareFolder, isFile, type Comparison } from './compare-folder.ts'
 import { listFolder, localPathOf, type LocalFolder } from './local-folder.ts'
 
@@ -31,6 +32,8 @@ export interface FolderState {
   /** Absent if the folder cannot be compared. Then `obstacle` says why, unless the volume has no record. */
   readonly comparison?: Comparison
   readonly obstacle?: string
+  /** Where removed services had this folder as a bind mount. */
+  readonly bound?: { readonly path: string; readonly node: string } | undefined
 }
 
 export interface FolderOptions {
@@ -38,6 +41,8 @@ export interface FolderOptions {
   readonly isUnattended?: boolean
   /** The absolute paths of folders whose changes are sent although their volumes have no record. */
   readonly sends?: readonly string[]
+  /** By host path: the node on which removed services of the stack wrote it. */
+  readonly pathNodes?: Readonly<Record<string, string>>
 }
 
 /** Compares each writable folder that the request mounts with its volume. Changes nothing. */
@@ -45,7 +50,7 @@ export async function readFolders(
   context: CliContext,
   { stack, model, data }: Project,
   { Services }: StackRequest,
-  { isUnattended: isCommit = false, sends = [] }: FolderOptions,
+  { isUnattended: isCommit = false, sends = [], pathNodes = {} }: FolderOptions,
 ): Promise<readonly FolderState[]> {
   const mounted = (Services ?? []).flatMap(mountsOf).map(({ Source }) => Source)
   const read = async (folder: DataFolder, name: string): Promise<FolderState> => {
@@ -67,7 +72,23 @@ export async function readFolders(
   const named = data.map(
     folder => [folder, nameOf({ stack, model, isShoal: true }, folder.volume, model.volumes[folder.volume])] as const,
   )
-  return Promise.all(named.filter(([, name]) => mounted.includes(name)).map(([folder, name]) => read(folder, name)))
+  return Promise.all(
+    named
+      .filter(([, name]) => mounted.includes(name))
+      .map(async ([folder, name]) => ({ ...(await read(folder, name)), bound: findBound(folder, pathNodes, mounted) })),
+  )
+}
+
+/** The project may lie elsewhere on the node, so a path counts if it ends as the folder's does, and is not mounted. */
+function findBound(
+  { path: written, source }: DataFolder,
+  pathNodes: Readonly<Record<string, string>>,
+  mounted: readonly (string | undefined)[],
+): FolderState['bound'] {
+  const relative = posix.normalize(withSlashes(written)).replace(/^((\.\.|~)\/)+|\/$/g, '')
+  const end = `/${/^[./]*$|^\//.test(relative) ? basename(source) : relative}`
+  const found = Object.entries(pathNodes).find(([path]) => path.endsWith(end) && !mounted.includes(path))
+  return found && { path: found[0], node: found[1] }
 }
 
 /** An older daemon refuses a deployer the routes that it does not know. */

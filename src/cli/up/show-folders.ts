@@ -1,4 +1,5 @@
 /** What `shoal up` says and asks about the writable folders of a project. */
+import { hostname } from 'node:os'
 import { FOLDER, MISSING, type FileChange } from '../../api/engine/sent-files.ts'
 import type { StackPlan } from '../../api/engine/stack-json.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
@@ -25,9 +26,17 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
 
 export function folderRisks(folders: readonly FolderState[], plan: StackPlan): readonly Risk[] {
   return folders.flatMap((state): readonly Risk[] => {
-    const text = isNew(state, plan) ? sourceCodeWarning(state) : foreignFilesWarning(state)
-    return text === undefined ? [] : [{ kind: 'folder', text }]
+    const texts = isNew(state, plan) ? [leftDataWarning(state), sourceCodeWarning(state)] : [foreignFilesWarning(state)]
+    return texts.flatMap(text => (text === undefined ? [] : { kind: 'folder', text }))
   })
+}
+
+function leftDataWarning({ folder, bound }: FolderState): string | undefined {
+  if (bound === undefined || (bound.node === hostname() && bound.path === folder.source)) return undefined
+  return (
+    `the stack has its data of ${folder.path} in ${bound.path} on node ${bound.node}, and would start on this ` +
+    "computer's folder instead. To keep the data, run shoal up in that node's folder, or mount that absolute path"
+  )
 }
 
 /** A build context often holds data folders too, but git tracks nothing in them. */

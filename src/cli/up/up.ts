@@ -389,6 +389,7 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
       omitted.flatMap(each => (each.kind === 'env-file' ? [[fullName(stack, each.service), each.name]] : [])),
     ),
     isUnattended: checkout !== undefined,
+    pathNodes: deployment.removed.PathNodes,
     sends: flags.send.map(path => sourceOfFolder(project, path)),
     ignoresOrphans: settings.ignoresOrphans,
     showsValues: flags['show-values'],

@@ -44,7 +44,10 @@ function remember(tx: StoreTx, service: Service, host: string | undefined): void
   const stack = stackOf(annotations)
   if (stack === undefined || !isComposeService(annotations) || previewIdOf(annotations?.labels) !== undefined) return
   const known = removedServicesOf(tx, stack)
-  const [node] = pinnedHosts(task?.placement?.constraints)
+  const constraints = task?.placement?.constraints ?? []
+  // On the only node, `shoal up` pins by id.
+  const byId = tx.list('node').find(({ id }) => constraints.includes(`node.id==${id}`))
+  const [node = byId?.description?.hostname] = pinnedHosts(constraints)
   const paths = dataMountsOf(task?.container).flatMap(({ type, source }) => (type === 'bind' ? source : []))
   save(tx, stack, {
     ...known,

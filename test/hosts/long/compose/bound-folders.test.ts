@@ -44,7 +44,9 @@ test('no commit is lost by the next deployment, by one that fails, or by the mov
 
   project.save({ services: { db: { ...DB, deploy: FAST } } })
   await project.run('compose down --remove-orphans')
-  await project.run('up -q')
+  assert.match(await project.run('up -q', 1), /has its data of \.\/postgres in \S+ on node h1[^]*add --yes/)
+  const last = await lab.lab('exec', '1', 'sh', '-c', script, project.folder, project.program, lab.socket(1))
+  assert.equal(last.status, 0, last.stderr)
   assert.equal(await mountType(), 'volume')
   await assertNothingLost()
 })
