@@ -12,8 +12,9 @@ import { writeStack } from '../../compose/load/write-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
 import type { Project, ProjectOptions } from '../../compose/project/adapt-project.ts'
 import { keptVolumeKey, withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
-import { isHostData, type HostNodes } from '../../compose/project/host-data.ts'
+import type { HostNodes } from '../../compose/project/host-data.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
+import { hostPathsOf } from '../../compose/project/ties.ts'
 import type { ClusterBuildOptions } from '../../features/pushed-images/cli/build-in-cluster.ts'
 import type { StoredImage } from '../../features/pushed-images/cli/stored-image.ts'
 import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
@@ -208,11 +209,11 @@ export async function readDeployedConstraints(
   removed: RemovedServicesJson,
 ): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies'>> {
   const deployedPaths = running.flatMap(({ Spec }) => writableHostPaths(Spec))
-  const hasHostData =
-    deployedPaths.length > 0 || Object.values(model.services).some(({ volumes }) => volumes?.some(isHostData))
+  const needsNodes =
+    deployedPaths.length > 0 || Object.values(model.services).some(service => hostPathsOf(service).length > 0)
   const [unchanged, hostNodes] = await Promise.all([
     servicesToKeepUnchanged(context, stack, model, running),
-    hasHostData ? readHostNodes(context, stack, running, removed) : undefined,
+    needsNodes ? readHostNodes(context, stack, running, removed) : undefined,
   ])
   const mounts = running.flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
   const deployedVolumes = new Set(mounts.map(({ Source = '' }) => nameInStack(stack, Source)))
@@ -286,6 +287,7 @@ async function readHostNodes(
   }
   const running = new Map(services.map(service => [nameInFile(stack, service), nodesOf(service)]))
   const writers = services.filter(({ Spec }) => writableHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))
+  const readers = services.filter(({ Spec }) => hasHostPaths(Spec)).map(each => nameInFile(stack, each))
   const written = services.flatMap(service => {
     const [node, ...others] = nodesOf(service)
     return node === undefined || others.length > 0
@@ -293,5 +295,18 @@ async function readHostNodes(
       : writableHostPaths(service.Spec).map(path => [path, node] as const)
   })
   const paths = new Map([...Object.entries(removed.PathNodes), ...written])
-  return first === undefined ? undefined : { running, writers: new Set(writers), paths, first }
+  return first === undefined
+    ? undefined
+    : { running, writers: new Set(writers), readers: new Set(readers), paths, first }
+}
+
+function hasHostPaths(spec: Service['Spec']): boolean {
+  const { Mounts, HostConfig } = spec?.TaskTemplate?.ContainerSpec ?? {}
+  const volumes = Mounts?.map(({ Type, Source, ReadOnly }) => ({
+    type: Type ?? 'bind',
+    source: Source,
+    read_only: ReadOnly,
+  }))
+  const devices = HostConfig?.Devices?.map(({ PathOnHost }) => ({ source: PathOnHost }))
+  return hostPathsOf({ volumes, devices }).length > 0
 }

@@ -180,6 +180,7 @@ async function planAndDeploy(
     context,
     formatPlan(withoutFilledVolumeNotes(plan.Changes, fills), { request, running, showsValues: options.showsValues }),
   )
+  for (const line of project.groups ?? []) print(context, line)
   print(context, `Plan: ${countChanges(plan.Changes)}`)
   const backsUp = !options.skipsBackup && (await announceBackup(context, stack, request, async () => plan))
   const origin = state.revisions[0]?.Origin

@@ -224,8 +224,8 @@ test('a service that writes a host path stays on the node of those that share it
       .map(({ deploy }) => deploy?.placement?.constraints?.join() ?? '-')
       .join(' ')
   }
-  assert.equal(await constraintsWith({}), 'node.hostname==h1 - node.role==worker -')
-  assert.equal(await constraintsWith({ backup: ['h3'] }), 'node.hostname==h3 - node.role==worker -')
+  assert.equal(await constraintsWith({}), 'node.hostname==h1 - node.role==worker node.hostname==h1')
+  assert.equal(await constraintsWith({ backup: ['h3'] }), 'node.hostname==h3 - node.role==worker node.hostname==h1')
 })
 
 test('all services that mount a written host path, or a part of it, go to the node that has its files', async () => {
@@ -240,7 +240,7 @@ test('all services that mount a written host path, or a part of it, go to the no
   const { model } = await adapt(compose, {}, { hostNodes: { first: 'h1', writers: new Set(['writer']), running } })
   assert.deepEqual(
     Object.values(model.services).map(({ deploy }) => deploy?.placement?.constraints?.join()),
-    ['node.hostname==h3', 'node.hostname==h3', 'node.hostname==h3', undefined, undefined],
+    ['node.hostname==h3', 'node.hostname==h3', 'node.hostname==h3', undefined, 'node.hostname==h2'],
   )
 })
 

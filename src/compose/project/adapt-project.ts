@@ -12,6 +12,7 @@ import { withBoundFolders, withDataVolumes, type DataFolder } from './data-folde
 import { withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { writtenSources } from './relative-mounts.ts'
+import { withGroups } from './service-groups.ts'
 import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
 import { foldersKeptAsCopies, isWritten, type DeployedCopies } from './written-mounts.ts'
 
@@ -23,7 +24,7 @@ export interface ProjectOptions extends ClusterFacts {
   readonly usesStackSemantics?: boolean | undefined
   /** Decrypts mounted files. If set, call adaptProject() inside `sops.run()`. */
   readonly sops?: SopsFiles | undefined
-  /** The nodes to pin services with writable bind mounts to. Absent: they are not pinned. */
+  /** The nodes to pin services with host paths or devices to. Absent: they are not pinned. */
   readonly hostNodes?: HostNodes | undefined
   /** Services that keep the behaviour of an earlier Shoal version, because replacing their tasks would lose data. */
   readonly unchanged?: ReadonlySet<string> | undefined
@@ -43,6 +44,8 @@ export interface Project {
   readonly data: readonly DataFolder[]
   /** The services whose images' VOLUME paths should get named volumes; see `withImageVolumes()`. */
   readonly keepsImageVolumes: readonly string[]
+  /** A line of the plan for each group of services that share a node. */
+  readonly groups?: readonly string[]
   readonly warnings: readonly string[]
 }
 
@@ -69,7 +72,7 @@ function applyComposeSemantics(
   options: ProjectOptions & { readonly root: string; readonly copies: ReadonlySet<string> },
   shipper: MountShipper,
   faults: Faults,
-): Pick<Project, 'model' | 'data' | 'keepsImageVolumes'> {
+): Pick<Project, 'model' | 'data' | 'keepsImageVolumes' | 'groups'> {
   const { stack, root, hostNodes, localNode } = options
   const mayChange = (name: string): boolean => options.unchanged?.has(name) !== true
   checkPortability(loaded, root, options, faults)
@@ -78,11 +81,13 @@ function applyComposeSemantics(
     localNode === undefined
       ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
       : { model: named, folders: [] }
-  const placed = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
+  const pinned = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
+  const { model: placed, lines: groups } = withGroups(pinned, options, faults)
   const written = writtenSources(named, mount => isWritten(mount, options.copies))
   return {
     model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack),
     data,
+    groups: options.nodeCount > 1 ? groups : [],
     keepsImageVolumes: Object.entries(loaded.services).flatMap(([name, service]) =>
       mayChange(name) && keepsImageVolumes(service) ? clusterKey(stack, name) : [],
     ),

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ProjectFolder } from '../../../test/support/project-folder.ts'
+import { loadStack } from '../load/load-stack.ts'
+import { adaptProject, type Project } from './adapt-project.ts'
+import type { HostNodes } from './host-data.ts'
+
+type Deployed = Partial<Omit<HostNodes, 'running'>> & { readonly running?: Readonly<Record<string, string>> }
+
+/** Adapts services for a cluster of three nodes. `running` has the nodes of each deployed service, as in "h1 h2". */
+async function adapt(services: Record<string, object>, { running = {}, ...rest }: Deployed = {}): Promise<Project> {
+  const withImages = Object.entries(services).map(([name, service]) => [name, { image: 'x', ...service }])
+  const compose = { services: Object.fromEntries(withImages) as object, volumes: { aa: {}, bb: {} } }
+  using project = new ProjectFolder({ 'compose.yaml': JSON.stringify(compose) })
+  const folder = project.path
+  const model = await loadStack({ files: ['compose.yaml'], folder, environment: {}, dialect: 'compose' })
+  const nodes = new Map(Object.entries(running).map(([name, text]) => [name, text.split(' ')]))
+  const hostNodes = { first: 'h1', writers: new Set<string>(), running: nodes, ...rest }
+  return adaptProject(model, { stack: 'shop', folder, nodeCount: 3, hostNodes })
+}
+
+const mounting = (...volumes: readonly string[]) => ({ volumes })
+const pinsOf = ({ model }: Project): string =>
+  Object.values(model.services)
+    .map(({ deploy }) => deploy?.placement?.constraints?.join().replace('node.hostname==', '') ?? '-')
+    .join(' ')
+const MEDIA = mounting('/mnt/media:/media:ro')
+
+test('a read-only host path or a device pins its services, and the plan names them', async () => {
+  const project = await adapt({
+    player: MEDIA,
+    scanner: { ...mounting('/mnt/media/films:/films:ro'), devices: ['/dev/dri'] },
+    zigbee: { devices: ['/dev/ttyUSB0:/dev/ttyACM0'] },
+    printer: mounting('/dev/bus/usb:/dev/bus/usb'),
+    web: {},
+  })
+  assert.equal(pinsOf(project), 'h1 h1 h1 h1 -')
+  assert.deepEqual(project.groups, [
+    'On one node: player, scanner, which share the host path /mnt/media, the host path /mnt/media/films',
+  ])
+})
+
+test('what every node has ties nothing', async () => {
+  const common = {
+    devices: ['/dev/net/tun', '/dev/fuse', 'nvidia.com/gpu=all'],
+    ...mounting('/etc/localtime:/a:ro', '/etc/ssl/certs:/b:ro', '/etc/passwd:/c:ro', '/dev:/d', '/dev/shm:/e', '/:/f'),
+  }
+  const project = await adapt({ one: common, two: common })
+  assert.deepEqual([pinsOf(project), project.groups, project.warnings], ['- -', [], []])
+})
+
+test('a new reader joins the deployed ones, or else the node of its volume', async () => {
+  const deployed = { running: { old: 'h2', added: 'h3' }, readers: new Set(['old']) }
+  assert.equal(pinsOf(await adapt({ old: MEDIA, added: MEDIA }, deployed)), 'h2 h2')
+  assert.equal(pinsOf(await adapt({ added: MEDIA }, deployed)), 'h1')
+  assert.equal(pinsOf(await adapt({ added: mounting('/mnt/media:/media:ro', 'aa:/a') }, deployed)), 'h3')
+})
+
+test('deployed readers on different nodes stay there, with the steps that bring them together', async () => {
+  const services = { one: MEDIA, two: mounting('/mnt/media:/media:ro', 'aa:/a'), many: MEDIA }
+  const running = { one: 'h1', two: 'h2', many: 'h1 h3' }
+  const project = await adapt(services, { running, readers: new Set(Object.keys(running)) })
+  assert.deepEqual([pinsOf(project), project.groups], ['h1 h2 -', []])
+  assert.match(project.warnings.join('\n'), /many.*each node has its own \/mnt\/media/)
+  assert.match(
+    project.warnings.join('\n'),
+    /are on different nodes.* `shoal volume move shop_aa --to h1`, then give two the constraint node.hostname==h1/,
+  )
+})

@@ -1,0 +1,110 @@
+/** Finds what the services of a Compose file share of their machine, and so which of them need the same node. */
+import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
+import type { ServiceModel } from '../model-service.ts'
+import type { KeyPath, StackModel } from '../model.ts'
+
+/** Devices that the kernel of every node provides. */
+const COMMON_DEVICE = /^\/dev\/(net(\/tun)?|fuse|ppp|null|zero|u?random|kmsg|log|shm|pts|mqueue|hugepages)?(\/|$)/
+/** Files that every node has, and that mean the same there to a reader. */
+const COMMON_FILES = [
+  ...['/etc/ssl/certs', '/etc/pki/tls/certs', '/etc/pki/ca-trust', '/etc/ca-certificates'],
+  ...['/usr/share/ca-certificates', '/usr/share/zoneinfo', '/usr/lib/modules', '/boot'],
+  ...['/etc/passwd', '/etc/group', '/etc/hosts', '/etc/hostname', '/etc/resolv.conf', '/etc/os-release'],
+]
+
+/** A file, folder or device that only one machine has. */
+export interface HostPath {
+  readonly path: string
+  /** Where the service names it. */
+  readonly key: KeyPath
+  readonly isWritten: boolean
+}
+
+/** Services that need the same node. */
+export interface Tie {
+  readonly services: readonly string[]
+  /** What they share, as in "the host path /srv/media". Absent for a named volume. */
+  readonly reason?: string
+}
+
+/** Services that ties connect, directly or through each other. */
+export interface Group {
+  readonly services: readonly string[]
+  readonly reasons: readonly string[]
+}
+
+export function hostPathsOf({ volumes = [], devices = [] }: ServiceModel): readonly HostPath[] {
+  const mounted = volumes.flatMap(({ type, source: path = '', relative, read_only: isReadOnly }, at) => {
+    if (type !== 'bind' || relative !== undefined || (isSystemPath(path) && !isOwnDevice(path))) return []
+    if (isReadOnly === true && COMMON_FILES.some(common => asFolder(path).startsWith(asFolder(common)))) return []
+    return { path, key: ['volumes', at], isWritten: isReadOnly !== true && !isSystemPath(path) }
+  })
+  const given = devices.map(({ source: path = '' }, at) => ({ path, key: ['devices', at], isWritten: false }))
+  return [...mounted, ...given.filter(({ path }) => isOwnDevice(path))]
+}
+
+function isOwnDevice(path: string): boolean {
+  return path.startsWith('/dev/') && !COMMON_DEVICE.test(path)
+}
+
+/** Whether two paths are the same, or one is inside the other. */
+export function overlap(one: string, other: string): boolean {
+  return asFolder(one).startsWith(asFolder(other)) || asFolder(other).startsWith(asFolder(one))
+}
+
+function asFolder(path: string): string {
+  return path.replace(/\/*$/, '/')
+}
+
+export function isGlobal({ deploy }: ServiceModel): boolean {
+  return deploy?.mode?.startsWith('global') === true
+}
+
+export function constraintsOf({ deploy }: ServiceModel = {}): readonly string[] {
+  return deploy?.placement?.constraints ?? []
+}
+
+/** Whether the service is global or has constraints, but is not pinned to a named node. */
+export function mayRoam(service: ServiceModel = {}): boolean {
+  return (isGlobal(service) || constraintsOf(service).length > 0) && pinnedHosts(constraintsOf(service)).length === 0
+}
+
+/** The keys of the volumes that keep the service on their node. */
+export function localVolumesOf(model: StackModel, name: string): readonly string[] {
+  const service = model.services[name] ?? {}
+  return (isGlobal(service) ? [] : (service.volumes ?? [])).flatMap(({ type, source = '' }) => {
+    const { driver = 'local', driver_opts: options = {}, name: given = '' } = model.volumes[source] ?? {}
+    const isLocal = driver === 'local' && Object.keys(options).length === 0 && !given.includes('{{')
+    return type === 'volume' && source !== '' && isLocal ? source : []
+  })
+}
+
+export function tiesOf(model: StackModel): readonly Tie[] {
+  const names = Object.keys(model.services)
+  const pathsOf = (name: string): readonly string[] =>
+    mayRoam(model.services[name]) ? [] : hostPathsOf(model.services[name] ?? {}).map(({ path }) => path)
+  const byPath = [...new Set(names.flatMap(pathsOf))].map(path => ({
+    services: names.filter(name => pathsOf(name).some(other => overlap(path, other))),
+    reason: `the ${isOwnDevice(path) ? 'device' : 'host path'} ${path}`,
+  }))
+  const byVolume = Object.keys(model.volumes).map(key => ({
+    services: names.filter(name => localVolumesOf(model, name).includes(key)),
+  }))
+  return [...byPath, ...byVolume].filter(({ services }) => services.length > 1)
+}
+
+export function groupsOf(ties: readonly Tie[]): readonly Group[] {
+  const groups: Group[] = []
+  for (const tie of ties) {
+    if (groups.some(({ services }) => tie.services.some(name => services.includes(name)))) continue
+    const members = new Set(tie.services)
+    // The loop also visits the services that it adds.
+    for (const name of members)
+      for (const other of ties.flatMap(({ services }) => (services.includes(name) ? services : []))) members.add(other)
+    const reasons = ties.flatMap(({ services, reason = [] }) =>
+      services.some(name => members.has(name)) ? reason : [],
+    )
+    groups.push({ services: [...members].sort(), reasons: [...new Set(reasons)] })
+  }
+  return groups
+}
