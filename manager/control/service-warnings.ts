@@ -8,9 +8,10 @@ import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'
 import { isPerSlot } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { FOLLOW_LABEL, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
+import { FOLLOW_LABEL, SINGLE_WRITER_LABEL, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { nodeOfGroup, serviceGroups } from '../store/service-groups.ts'
 import { compareClaims, hostOfVolume } from '../store/volume-records.ts'
 import { firstStartWarnings } from './database-sharing.ts'
 import { httpWarnings } from './http-warnings.ts'
@@ -32,7 +33,32 @@ export function serviceWarnings(
     before === undefined
       ? []
       : [...mountChangeWarnings(view, before, service), ...firstStartWarnings(view, before, service)]
-  return [...new Set([...warnings, ...changes, ...httpWarnings(view, service, routeCache, nowMs)])]
+  return [
+    ...new Set([
+      ...warnings,
+      ...changes,
+      ...splitGroupWarnings(view, service),
+      ...httpWarnings(view, service, routeCache, nowMs),
+    ]),
+  ]
+}
+
+/** Tasks stay with their data, so volumes from before a group was formed can keep its members apart. */
+function splitGroupWarnings(view: StoreView, { id }: Service): readonly string[] {
+  const group = serviceGroups(view).get(id)
+  if (group === undefined) return []
+  const [nodeId, volumes] = [nodeOfGroup(view, group), group.volumes.flatMap(name => view.volumesNamed(name))]
+  const atHome = volumes.find(volume => volume.nodeId === nodeId)
+  return volumes
+    .filter(
+      volume =>
+        volume.nodeId !== nodeId && volume.users.some(user => view.findByName('service', user.service)?.id === id),
+    )
+    .map(
+      volume =>
+        `volume ${volumeName(volume)} keeps it away from its group: ` +
+        `shoal volume move ${volumeName(volume)} --to ${atHome && hostOfVolume(view, atHome)}`,
+    )
 }
 
 function warningsOf(view: StoreView, hooks: readonly AdmissionHooks[], service: Service): readonly string[] {

@@ -7,6 +7,7 @@ import {
 } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isJobMode, isTaskLive, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { mustFollowGroup } from './follow-group.ts'
 import { newTask, successorByUpdate } from './new-task.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
@@ -15,11 +16,18 @@ import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import type { StopReason } from './stop-gate.ts'
 
+/** For the stops that are no failure: why the replacement is made. */
+const MOVE_REASONS: Partial<Record<StopReason, string>> = {
+  'volume-moves': 'it follows its volumes',
+  'group-moves': 'it follows its group',
+}
+
 /** Why a desired task cannot go on as it is; undefined if it can. */
 export function endReasonOf(plan: ServicePlan, task: Task): StopReason | undefined {
   if (isTerminal(stateOf(task))) return 'ended'
   const hold = plan.volumeHold(task)
   if (hold === 'stop') return 'volume-moves'
+  if (mustFollowGroup(plan, task)) return 'group-moves'
   if (task.eviction !== undefined) return 'evicted'
   if (hold === 'stay' || task.nodeId === '' || !isNodeLost(plan.node(task.nodeId))) return undefined
   return isNodeDead(plan.node(task.nodeId)) ? 'node-lost' : 'node-drained'
@@ -27,7 +35,7 @@ export function endReasonOf(plan: ServicePlan, task: Task): StopReason | undefin
 
 /** Until when a replacement that failed during its restart delay is left alone: failing must not shorten the delay. */
 export function backoffEndMs(task: Task, reason: StopReason): number {
-  return task.desiredState === 'ready' && reason !== 'volume-moves' ? (task.restart?.notBeforeMs ?? 0) : 0
+  return task.desiredState === 'ready' && MOVE_REASONS[reason] === undefined ? (task.restart?.notBeforeMs ?? 0) : 0
 }
 
 export interface Ending {
@@ -44,8 +52,9 @@ export interface Ending {
 export function restartTask(plan: ServicePlan, slot: Slot, { task, reason, isSuccessor }: Ending): void {
   plan.gate.stopNow(task, reason)
   // A stop for a move is no failure, so the restart policy neither forbids the replacement nor counts it.
-  const followsData = reason === 'volume-moves'
-  if (!followsData && !shouldRestart(task, slot.tasks, { isJob: isJobMode(serviceMode(plan.service)) })) return
+  const moveReason = MOVE_REASONS[reason]
+  const follows = moveReason !== undefined
+  if (!follows && !shouldRestart(task, slot.tasks, { isJob: isJobMode(serviceMode(plan.service)) })) return
   const service = templateFor(plan, task)
   // The restart delay is for a version that may crash again, not for the one that a rollback restores.
   const isUndone = plan.service.updateStatus?.state === 'rollback-started' && plan.isDirty(task)
@@ -54,7 +63,7 @@ export function restartTask(plan: ServicePlan, slot: Slot, { task, reason, isSuc
   const node = plan.node(task.nodeId)
   const isNodeSilent = task.nodeId !== '' && isNodeDead(node)
   // The delay prevents a tight loop of failures. It does not apply to a task that lost its node (D-124).
-  const isMoved = followsData || node?.spec?.availability === 'drain' || (isNodeSilent && reason !== 'ended')
+  const isMoved = follows || node?.spec?.availability === 'drain' || (isNodeSilent && reason !== 'ended')
   const { waitForPredecessor = false, besideSinceMs } = task.restart ?? {}
   plan.create(
     newTask({
@@ -75,7 +84,7 @@ export function restartTask(plan: ServicePlan, slot: Slot, { task, reason, isSuc
           ? waitForPredecessor && task.desiredState === 'ready'
           : reason !== 'ended' && !isNodeSilent,
         ...(isSuccessor && besideSinceMs !== undefined && { besideSinceMs }),
-        ...(followsData && { moveReason: 'it follows its volumes' }),
+        ...(follows && { moveReason }),
       },
       ...(task.jobIteration !== undefined && { jobIteration: task.jobIteration }),
     }),

@@ -20,6 +20,7 @@ import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.t
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { Dependents, findDependencies } from '../start-order/dependencies.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
+import { membersConcernedBy } from './follow-group.ts'
 import { reconcileGlobal } from './global-service.ts'
 import { reconcileGlobalJob } from './global-job.ts'
 import { isNodeLost } from './node-fitness.ts'
@@ -78,6 +79,7 @@ export class ServiceReconciler implements Reconciler {
         if (service !== undefined) yield service.id
       }
     for (const service of this.#waitingFor(change, view)) yield service.id
+    yield* membersConcernedBy(change, view)
   }
 
   /** Services that wait for others, and may not have to any longer. */

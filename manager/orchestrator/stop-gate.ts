@@ -28,6 +28,7 @@ export type StopReason =
   | 'superseded'
   | 'scaled-down'
   | 'volume-moves'
+  | 'group-moves'
   | 'node-lost'
   /** With these two, only a task that does not serve, or cannot have a successor beside it, stops at once. */
   | 'node-drained'

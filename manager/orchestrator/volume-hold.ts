@@ -1,23 +1,36 @@
-import type { Task, VolumeTransfer } from '../../src/api/generated/objects.ts'
+import type { Task, Volume, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import { stopGraceMsOf } from '../../src/api/swarm/defaults.ts'
 import { firstToStop } from '../../src/api/swarm/labels/depends-on.ts'
 import { isInitializing, isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import { migrationsUsing } from '../start-order/condition.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { serviceGroups } from '../store/service-groups.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
 import { isNodeDead } from './node-fitness.ts'
 
 /**
  * What sticky volumes ask of a live task. 'stop': their data is leaving its node, or has left it. 'stay': it runs on,
- * also on a drained node, until the data is nearly copied and it is the task's turn to stop.
+ * also on a drained node, until the data is nearly copied and it is the task's turn to stop. A task without
+ * volumes stays while those of its service group do.
  */
 export function volumeHold(view: StoreView, task: Task): 'stop' | 'stay' | undefined {
-  if (task.volumes === undefined || !isTaskLive(task)) return undefined
+  if (!isTaskLive(task)) return undefined
+  if (task.volumes === undefined) return holdUntilMoved(view, task, volumesOfGroup(view, task))
   const volumes = volumesOfTask(view, task)
   if (volumes.some(volume => volume.nodeId !== task.nodeId)) return 'stop'
   const move = volumes.find(isCuttingOver)?.move
   if (move !== undefined) return mayStopFor(view, task, move) ? 'stop' : 'stay'
+  return holdUntilMoved(view, task, volumes)
+}
+
+/** The volumes that the task's service group has on its node. */
+function volumesOfGroup(view: StoreView, { serviceId, nodeId }: Task): readonly Volume[] {
+  const names = serviceGroups(view).get(serviceId)?.volumes ?? []
+  return names.flatMap(name => view.volumesNamed(name)).filter(volume => volume.nodeId === nodeId)
+}
+
+function holdUntilMoved(view: StoreView, task: Task, volumes: readonly Volume[]): 'stay' | undefined {
   if (volumes.length === 0 || isNodeDead(view.get('node', task.nodeId))) return undefined
   // `stuck` says why a volume's data cannot leave its drained node.
   return volumes.every(({ stuck }) => stuck === undefined) ? 'stay' : undefined

@@ -5,6 +5,7 @@ import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import type { Filter } from './filter.ts'
 import { createFilters } from './filters.ts'
+import { GroupFilters } from './group-filter.ts'
 import { loadsOf } from './loads.ts'
 import { allowingNearlyFull, Replacements } from './nearly-full.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -22,7 +23,8 @@ export function explainPlacement(
   const loads = loadsOf(view, others, Infinity)
   const homes = new VolumeHomes(view, inventories)
   const surroundings = surroundingsOf(view, loads)
-  const all = [...createFilters(task, surroundings), homes.filterOf(homes.needsOf(task)) ?? []].flat()
+  const ofGroup = new GroupFilters(surroundings, inventories).of(task)
+  const all = [...createFilters(task, surroundings), ...ofGroup, homes.filterOf(homes.needsOf(task)) ?? []].flat()
   const filters = stateOf(task) === 'pending' && new Replacements(view).has(task) ? allowingNearlyFull(all) : all
   const isPreassigned = task.slot === 0 && task.nodeId !== ''
   const candidates = [...loads.values()].filter(({ node }) => !isPreassigned || node.id === task.nodeId)

@@ -16,6 +16,7 @@ import {
 } from './predecessors.ts'
 import type { Filter, Surroundings } from './filter.ts'
 import { createFilters, explain, isFit, type Explanation } from './filters.ts'
+import { GroupFilters } from './group-filter.ts'
 import { groupKey, loadsOf } from './loads.ts'
 import { allowingNearlyFull, isNearlyFull, Replacements } from './nearly-full.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -69,7 +70,7 @@ export function planPlacements(
   const placements = unwanted.map(({ id }): Placement => ({ kind: 'shut-down', taskId: id }))
   if (pending.length === 0) return { placements, unplaced: 0, awaitsNeighbours: false }
   const predecessors = predecessorsOf(view, pending)
-  using run = new Run(view, loads, new VolumeHomes(view, inventories), predecessors)
+  using run = new Run(view, loads, inventories, predecessors)
   // Successors come first, so that no other task takes the place that a predecessor has freed for them.
   const isSuccessor = ({ id, restart }: Task): boolean => predecessors.has(id) || restart?.excludesPredecessor === true
   for (const tasks of [pending.filter(isSuccessor), pending.filter(task => !isSuccessor(task))]) {
@@ -106,17 +107,24 @@ class Run implements Disposable {
   readonly #surroundings: Surroundings
   readonly #added: (readonly [load: NodeLoad, task: Task])[] = []
   readonly #homes: VolumeHomes
+  readonly #groupFilters: GroupFilters
   readonly #replacements: Replacements
   readonly #predecessors: Predecessors
   /** Pending tasks that are to get the place of their predecessor. */
   readonly #heirs: Task[] = []
 
-  constructor(view: StoreView, loads: ReadonlyMap<string, NodeLoad>, homes: VolumeHomes, predecessors: Predecessors) {
+  constructor(
+    view: StoreView,
+    loads: ReadonlyMap<string, NodeLoad>,
+    inventories: VolumeInventories | undefined,
+    predecessors: Predecessors,
+  ) {
     this.#predecessors = predecessors
-    this.#homes = homes
+    this.#homes = new VolumeHomes(view, inventories)
     this.#replacements = new Replacements(view)
     this.#loads = loads
     this.#surroundings = surroundingsOf(view, loads)
+    this.#groupFilters = new GroupFilters(this.#surroundings, inventories)
   }
 
   /** Removes the planned tasks from the loads. */
@@ -196,7 +204,8 @@ class Run implements Disposable {
     const free = isSticky ? group.filter(task => !this.#placeAtData(task, filters)) : group
     if (free.length === 0) return
     const volumes = isSticky ? this.#homes.filterOf(this.#homes.needsOf(free[0] ?? first)) : undefined
-    const all = volumes === undefined ? filters : [...filters, volumes]
+    // A task whose data lies away from its service group has been placed at its data.
+    const all = [...filters, ...this.#groupFilters.of(first), ...(volumes === undefined ? [] : [volumes])]
     const tree = this.#treeOf(first, [...this.#loads.values()], all, preparedNodes(this.#surroundings.view, free))
     for (const [index, task] of free.entries()) {
       // The task before it may have made the volume that this one shares.
@@ -208,7 +217,7 @@ class Run implements Disposable {
 
   /**
    * Gives nearly full nodes to the replacements among tasks that fit no other, and leaves the rest pending.
-   * @param all `filters`, and that of the tasks' volumes
+   * @param all `filters`, and those of the tasks' service group and volumes
    */
   #placeRest(tasks: readonly Task[], filters: readonly Filter[], all: readonly Filter[], isSticky: boolean): void {
     const loads = [...this.#loads.values()]
@@ -274,6 +283,7 @@ class Run implements Disposable {
     load.add(placed)
     this.#added.push([load, placed])
     this.#surroundings.neighbours.add(load, task.serviceId)
+    this.#groupFilters.add(placed)
     const clusterVolumes = this.#surroundings.clusterVolumes.take(task, load.node)
     this.placements.push({
       kind: 'assign',

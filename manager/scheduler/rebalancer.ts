@@ -5,6 +5,7 @@ import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isTaskServing, isTerminal, occupiesSlot, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
+import { serviceGroups } from '../store/service-groups.ts'
 import { chooseMove, type Move } from './choose-move.ts'
 import type { Surroundings } from './filter.ts'
 import { loadsOf } from './loads.ts'
@@ -97,7 +98,7 @@ class RebalancePass {
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(task => task.meta?.updatedAtMs ?? 0)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
     const { loads, surroundings, transientIds: transientServiceIds } = (this.#snapshot ??= this.#takeSnapshot())
-    if (surroundings.services.isAffinityTarget(service)) return undefined
+    if (surroundings.services.isAffinityTarget(service) || serviceGroups(this.#view).has(service.id)) return undefined
     return chooseMove(live, loads.values(), surroundings, {
       isOpen: ({ node }) => node.status?.state === 'ready' && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs),
       counts: id => id === service.id || !transientServiceIds.has(id),

@@ -14,6 +14,7 @@ import { planPlacements } from '../scheduler/plan-placements.ts'
 import { isMigration } from '../start-order/condition.ts'
 import { findObject } from '../store/find-object.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { serviceGroups } from '../store/service-groups.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 
@@ -37,6 +38,10 @@ export function forecastNodes(
   for (const task of displaced) {
     const service = findObject(tx, 'service', task.serviceId)
     const isDrained = tx.get('node', task.nodeId)?.spec?.availability === 'drain'
+    const group = serviceGroups(tx).get(service.id)
+    // The volumes of a service group move with it, and so do not keep it on the node.
+    for (const { id, nodeId } of (isDrained && group?.volumes.flatMap(name => tx.volumesNamed(name))) || [])
+      if (nodeId === task.nodeId) tx.remove('volume', id)
     const isReplaced = (isDrained && task.volumes !== undefined) || shouldRestart(task, [], { isJob: false })
     if (service.spec?.replicated === undefined || !isReplaced) {
       tx.update('task', { ...task, desiredState: 'shutdown' })

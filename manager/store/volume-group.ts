@@ -1,9 +1,11 @@
 import type { StoreView } from './object-store.ts'
+import { activeMembers, serviceGroupOfVolume } from './service-groups.ts'
 import { activeSlots, isPrimary, volumesOfTask } from './volume-records.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import type { Service, Task, Volume } from '../../src/api/generated/objects.ts'
 import { networksOf } from '../../src/api/swarm/defaults.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 
 /** Volumes on one node that are moved and copied together, because tasks mount several of them. Never empty. */
@@ -20,12 +22,15 @@ export function involvedNodeIds({ nodeId, copies, move, copying }: Volume): read
 
 /**
  * Splits a node's volumes into groups. Two volumes are in one group, transitively, if the same slot of an existing
- * service uses both, or if they are part of the same move.
+ * service uses both, if one service group does, or if they are part of the same move.
  */
 export function groupsOf(view: StoreView, volumes: readonly Volume[]): readonly VolumeGroup[] {
-  const linksOf = ({ users, move }: Volume): readonly string[] => [
-    ...users.flatMap(({ service, slot }) => (view.findByName('service', service) ? `${service}/${slot}` : [])),
-    ...(move === undefined ? [] : [move.id]),
+  const linksOf = (volume: Volume): readonly string[] => [
+    ...volume.users.flatMap(({ service, slot }) => (view.findByName('service', service) ? `${service}/${slot}` : [])),
+    ...(serviceGroupOfVolume(view, volumeName(volume))
+      ?.services.slice(0, 1)
+      .map(({ id }) => id) ?? []),
+    ...(volume.move === undefined ? [] : [volume.move.id]),
   ]
   const linked = new Map<string, Volume[]>()
   for (const volume of volumes)
@@ -56,13 +61,20 @@ export function liveTasksOf(view: StoreView, volumes: readonly Volume[]): readon
     .filter(task => isTaskLive(task) && task.volumes?.ids.some(id => ids.has(id)) === true)
 }
 
-/** Returns, for each task slot that uses the volumes, the task that its service would create now. */
+/**
+ * Returns, for each task slot that uses the volumes or follows them in a service group, the task that its service would
+ * create now.
+ */
 export function prospectiveTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
   const tasks = new Map<string, Task>()
   for (const { service: name, slot } of volumes.flatMap(({ users }) => users)) {
     const service = view.findByName('service', name)
     if (service !== undefined) tasks.set(`${name}/${slot}`, prospectiveTaskOfSlot(service, slot))
   }
+  for (const group of new Set(volumes.flatMap(volume => serviceGroupOfVolume(view, volumeName(volume)) ?? [])))
+    for (const member of activeMembers(group))
+      if (plainVolumeMounts(member, member.spec?.task).length === 0)
+        tasks.set(member.id, prospectiveTaskOfSlot(member, 1))
   return [...tasks.values()]
 }
 

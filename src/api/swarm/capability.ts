@@ -1,5 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { Network, NodeDescription } from '../generated/objects.ts'
+import { isNewerTag } from './labels/version-tags.ts'
 
 /**
  * A node's capability is a single number that grows with releases. Add a row for any change that other nodes must check
@@ -34,7 +35,7 @@ const CAPABILITIES = [
   {
     number: 10,
     version: '0.5.0',
-    adds: ['port-surveys', 'address-surveys', 'repeated-pulls', 'served-ports', 'sent-folders'],
+    adds: ['port-surveys', 'address-surveys', 'repeated-pulls', 'served-ports', 'sent-folders', 'service-groups'],
   },
 ] as const
 
@@ -112,6 +113,11 @@ export function withVersions(nodes: readonly (DescribedNode & { readonly id: str
       ? `${id} (has not reported its version)`
       : `${description.hostname || id} (${shownVersion(description)})`
   return nodes.map(text).join(', ')
+}
+
+/** Whether the version that a node shows has an ability. For clients, which do not see capability numbers. */
+export function versionSupports(version: string, ability: Ability): boolean {
+  return !isNewerTag(firstVersionOf(capabilityFor(ability)) ?? '', version.replace(/[+-].*/, ''))
 }
 
 function firstVersionOf(capability: number): string | undefined {

@@ -1,6 +1,8 @@
 /** Builds the deploy request of a project, taking the deployed version of its stack into account. */
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { versionSupports } from '../../api/swarm/capability.ts'
+import { BESIDE_LABEL } from '../../api/swarm/labels/beside.ts'
 import { COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
 import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
@@ -14,7 +16,7 @@ import type { Project, ProjectOptions } from '../../compose/project/adapt-projec
 import { keptVolumeKey, withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
 import type { HostNodes } from '../../compose/project/host-data.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
-import { hostPathsOf } from '../../compose/project/ties.ts'
+import { hasDockerSocket, hostPathsOf } from '../../compose/project/ties.ts'
 import type { ClusterBuildOptions } from '../../features/pushed-images/cli/build-in-cluster.ts'
 import type { StoredImage } from '../../features/pushed-images/cli/stored-image.ts'
 import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
@@ -200,6 +202,7 @@ function mountTargetsOf(spec: ServiceSpec | undefined | null): readonly string[]
 /**
  * Reads what the next deployment must respect of the deployed stack: the services whose tasks must not be replaced, the
  * nodes that hold bind-mounted data, and the mounted volumes and host paths.
+ * @param mayMove whether the user has asked for new tasks of all services
  */
 export async function readDeployedConstraints(
   context: CliContext,
@@ -207,10 +210,12 @@ export async function readDeployedConstraints(
   model: StackModel,
   running: readonly Service[],
   removed: RemovedServicesJson,
+  mayMove = false,
 ): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies'>> {
   const deployedPaths = running.flatMap(({ Spec }) => writableHostPaths(Spec))
   const needsNodes =
-    deployedPaths.length > 0 || Object.values(model.services).some(service => hostPathsOf(service).length > 0)
+    deployedPaths.length > 0 ||
+    Object.values(model.services).some(service => hostPathsOf(service).length > 0 || hasDockerSocket(service))
   const [unchanged, hostNodes] = await Promise.all([
     servicesToKeepUnchanged(context, stack, model, running),
     needsNodes ? readHostNodes(context, stack, running, removed) : undefined,
@@ -222,7 +227,13 @@ export async function readDeployedConstraints(
       Type === 'image' ? Target : [],
     )
   const deployedCopies = new Map(running.map(service => [nameInFile(stack, service), copiesOf(service)]))
-  return { unchanged, hostNodes, deployedVolumes, deployedPaths, deployedCopies }
+  return {
+    unchanged,
+    hostNodes: hostNodes && { ...hostNodes, mayMove },
+    deployedVolumes,
+    deployedPaths,
+    deployedCopies,
+  }
 }
 
 /**
@@ -295,9 +306,22 @@ async function readHostNodes(
       : writableHostPaths(service.Spec).map(path => [path, node] as const)
   })
   const paths = new Map([...Object.entries(removed.PathNodes), ...written])
-  return first === undefined
-    ? undefined
-    : { running, writers: new Set(writers), readers: new Set(readers), paths, first }
+  const tied = services.filter(({ Spec }) => Spec?.Labels?.[BESIDE_LABEL]).map(each => nameInFile(stack, each))
+  const outdatedManagers = nodes.flatMap(({ Spec, Description: node }) =>
+    Spec?.Role === 'manager' && !versionSupports(node?.Engine?.EngineVersion ?? '', 'service-groups')
+      ? (node?.Hostname ?? '')
+      : [],
+  )
+  if (first === undefined) return undefined
+  return {
+    running,
+    writers: new Set(writers),
+    readers: new Set(readers),
+    tied: new Set(tied),
+    outdatedManagers,
+    paths,
+    first,
+  }
 }
 
 function hasHostPaths(spec: Service['Spec']): boolean {

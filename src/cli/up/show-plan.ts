@@ -4,6 +4,7 @@ import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { PortProtocol } from '../../api/generated/specs.ts'
 import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
 import { HOLD_MS } from '../../api/swarm/http/held-requests.ts'
+import { BESIDE_LABEL } from '../../api/swarm/labels/beside.ts'
 import {
   COMPOSE_SERVICE_LABEL,
   FOLDER_VERSION_LABEL,
@@ -165,6 +166,8 @@ function serviceLines(
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
   if (key.startsWith(`labels.${FOLDER_VERSION_LABEL}`)) return ['    the files of a mounted folder have changed']
+  if (key === `deploy.labels.${BESIDE_LABEL}`)
+    return [`    shares its node with: ${after?.Labels?.[BESIDE_LABEL] ?? '(none)'}`]
   if (key === `deploy.labels.${STOPPED_LABEL}`) return isStopped(before) ? ['    starts, since it was stopped'] : []
   // This label saves the replica count of a stopped service, or of a run-to-completion Compose service that a rollback
   // scaled down.

@@ -304,9 +304,10 @@ async function chooseBuilds(
 
 async function readProjectAndOrigin(deployment: Deployment) {
   const { context, source, checkout, stack, model, start, removed, info, variables, isWorkingCopy } = deployment
+  const recreatesAll = deployment.flags['force-recreate'] && deployment.flags.services.length === 0
   return reconnecting(context, async () =>
     Promise.all([
-      readDeployedConstraints(context, stack, model, start.services, removed).then(async deployed =>
+      readDeployedConstraints(context, stack, model, start.services, removed, recreatesAll).then(async deployed =>
         readProject(context, stack, withImageNames(stack, model), {
           ...source,
           ...deployed,

@@ -82,7 +82,7 @@ function applyComposeSemantics(
       ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
       : { model: named, folders: [] }
   const pinned = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
-  const { model: placed, lines: groups } = withGroups(pinned, options, faults)
+  const { model: placed, lines: groups } = withGroups(withVolumes, pinned, options, faults)
   const written = writtenSources(named, mount => isWritten(mount, options.copies))
   return {
     model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack),

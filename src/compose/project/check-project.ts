@@ -6,7 +6,6 @@ import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { reporterAt, type Reporter } from './reporter.ts'
-import { isUnconstrained } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 
 const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
@@ -26,7 +25,6 @@ export function checkPortability(model: StackModel, root: string, cluster: Clust
     checkNamespaces(service, reporter)
     checkSecretReferences(service, reporter)
     if (cluster.localNode === undefined) checkPorts(service, reporter)
-    if (cluster.nodeCount > 1 && isUnconstrained(service)) checkDockerSocket(service, reporter)
   }
   if (cluster.localNode !== undefined) return
   for (const [name, { driver_opts: { o = '', device = '' } = {} }] of Object.entries(model.volumes))
@@ -85,15 +83,5 @@ function checkPorts({ ports = [] }: ServiceModel, reporter: Reporter): void {
         ['ports', at],
         `port ${target} is open to everyone who reaches a node. Other services need no published port: ` +
           'remove it, or put 127.0.0.1: before it',
-      )
-}
-
-function checkDockerSocket({ volumes = [] }: ServiceModel, reporter: Reporter): void {
-  for (const [at, { type, source = '' }] of volumes.entries())
-    if (type === 'bind' && source.endsWith('/docker.sock'))
-      reporter.warn(
-        ['volumes', at],
-        "the socket shows the containers of the task's node only: give it and the services that it manages the same " +
-          'node.hostname constraint, or replace a proxy with x-shoal-http',
       )
 }

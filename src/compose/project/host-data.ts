@@ -10,7 +10,7 @@ import { reporterAt } from './reporter.ts'
 import { mapServices } from './map-services.ts'
 import { constraintsOf, groupsOf, hostPathsOf, isGlobal, localVolumesOf, mayRoam, overlap, tiesOf } from './ties.ts'
 
-/** Where services with a host path or device are to run, by host name. */
+/** Where services that share something of their machine are to run, by host name. */
 export interface HostNodes {
   /** By a service's name in the file: the nodes that its deployed version runs on. */
   readonly running: ReadonlyMap<string, readonly string[]>
@@ -20,6 +20,12 @@ export interface HostNodes {
   readonly readers?: ReadonlySet<string>
   /** By host path: the node on which any service of the stack writes it, or did before it was removed. */
   readonly paths?: ReadonlyMap<string, string>
+  /** The services whose deployed version already has the managers keep others beside it. */
+  readonly tied?: ReadonlySet<string>
+  /** Whether the user has asked for new tasks of all services, which may then be on another node. */
+  readonly mayMove?: boolean
+  /** The host names of the managers that are too old to keep a group together. */
+  readonly outdatedManagers?: readonly string[]
   /** The default node: the one that the CLI is connected to, just as Compose uses its daemon's host. */
   readonly first: string
 }

@@ -64,6 +64,39 @@ test('deployed readers on different nodes stay there, with the steps that bring 
   assert.match(project.warnings.join('\n'), /many.*each node has its own \/mnt\/media/)
   assert.match(
     project.warnings.join('\n'),
-    /are on different nodes.* `shoal volume move shop_aa --to h1`, then give two the constraint node.hostname==h1/,
+    /but not a node.* `shoal volume move shop_aa --to h1`, then give two the constraint node.hostname==h1/,
   )
+})
+
+const PROXY = mounting('/var/run/docker.sock:/var/run/docker.sock:ro')
+const besideOf = ({ model }: Project): string | undefined => model.services['proxy']?.deploy?.labels?.['compose.beside']
+const placedBy = (constraint: string) => ({ deploy: { placement: { constraints: [constraint] } } })
+
+test('the Docker socket ties the services with one replica, and the others are named', async () => {
+  const others = { many: { scale: 2 }, placed: placedBy('node.role==worker'), agent: { deploy: { mode: 'global' } } }
+  const project = await adapt({ proxy: PROXY, web: {}, player: MEDIA, ...others })
+  assert.equal(besideOf(project), 'player,web')
+  assert.deepEqual(project.groups, ['On one node: player, proxy, web, which share the Docker socket'])
+  assert.match(project.warnings.join('\n'), /services.proxy: .* may miss many, placed$/m)
+  assert.equal(besideOf(await adapt({ proxy: { ...PROXY, deploy: { mode: 'global' } }, web: {} })), undefined)
+})
+
+test('a stack that is spread is tied only on request, and only once its volumes are together', async () => {
+  const services = { proxy: PROXY, web: mounting('aa:/a'), db: mounting('bb:/b') }
+  const running = { proxy: 'h1', web: 'h2', db: 'h3' }
+  const spread = await adapt(services, { running })
+  assert.deepEqual([besideOf(spread), spread.groups], [undefined, []])
+  assert.match(spread.warnings.join(), /`shoal volume move shop_aa --to h3`, then run `shoal up --force-recreate`$/)
+  assert.equal(besideOf(await adapt(services, { running, mayMove: true })), undefined)
+  const moved = { ...running, web: 'h3' }
+  assert.equal(besideOf(await adapt(services, { running: moved })), undefined)
+  assert.equal(besideOf(await adapt(services, { running: moved, mayMove: true })), 'db,web')
+  assert.equal(besideOf(await adapt(services, { running: moved, tied: new Set(['proxy']) })), 'db,web')
+  assert.equal(besideOf(await adapt(services, { running: { proxy: 'h2', web: 'h2' } })), 'db,web')
+})
+
+test('no group is promised while a manager is too old for it', async () => {
+  const project = await adapt({ proxy: PROXY, web: {} }, { outdatedManagers: ['h2'] })
+  assert.deepEqual([besideOf(project), project.groups], [undefined, []])
+  assert.match(project.warnings.join(), /upgrade h2 to Shoal 0\.5\.0 or later/)
 })

@@ -2,6 +2,7 @@
 import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { KeyPath, StackModel } from '../model.ts'
+import { isSingleReplica } from './adapt-services.ts'
 
 /** Devices that the kernel of every node provides. */
 const COMMON_DEVICE = /^\/dev\/(net(\/tun)?|fuse|ppp|null|zero|u?random|kmsg|log|shm|pts|mqueue|hugepages)?(\/|$)/
@@ -79,6 +80,28 @@ export function localVolumesOf(model: StackModel, name: string): readonly string
   })
 }
 
+/** Whether the service looks at the containers of its node. A global one sees those of all nodes. */
+export function hasDockerSocket(service: ServiceModel): boolean {
+  const mountsIt = service.volumes?.some(({ type, source = '' }) => type === 'bind' && source.endsWith('/docker.sock'))
+  return (mountsIt === true || service.use_api_socket === true) && !isGlobal(service)
+}
+
+/**
+ * The services that a service with the Docker socket is to see: those with a single replica, unless the file places
+ * them by other constraints.
+ * @param model with the constraints of the file, and no others
+ */
+export function seenBy({ services }: StackModel, name: string): readonly string[] {
+  const holder = services[name] ?? {}
+  if (!hasDockerSocket(holder) || !isSingleReplica(holder)) return []
+  const mayJoin = (other: ServiceModel): boolean =>
+    isSingleReplica(other) &&
+    other.deploy?.labels?.['swarm.autoscaler'] !== 'true' &&
+    constraintsOf(other).every(text => constraintsOf(holder).includes(text))
+  return Object.keys(services).filter(other => other !== name && mayJoin(services[other] ?? {}))
+}
+
+/** @param model with the constraints of the file, and no others */
 export function tiesOf(model: StackModel): readonly Tie[] {
   const names = Object.keys(model.services)
   const pathsOf = (name: string): readonly string[] =>
@@ -90,7 +113,8 @@ export function tiesOf(model: StackModel): readonly Tie[] {
   const byVolume = Object.keys(model.volumes).map(key => ({
     services: names.filter(name => localVolumesOf(model, name).includes(key)),
   }))
-  return [...byPath, ...byVolume].filter(({ services }) => services.length > 1)
+  const bySocket = names.map(name => ({ services: [name, ...seenBy(model, name)], reason: 'the Docker socket' }))
+  return [...byPath, ...bySocket, ...byVolume].filter(({ services }) => services.length > 1)
 }
 
 export function groupsOf(ties: readonly Tie[]): readonly Group[] {

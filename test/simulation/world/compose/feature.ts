@@ -118,7 +118,7 @@ export const COMPOSE: WorldFeature = {
       name: 'project-volumes-apart',
       what: 'two volumes that one service mounts are created on different nodes',
       invariant: 'Converges',
-      edits: [{ file: 'manager/scheduler/project-volumes.ts', from: 'tied.size === 1', to: 'true' }],
+      edits: [{ file: 'manager/scheduler/project-volumes.ts', from: 'services.length === 1', to: 'true' }],
     },
   ],
 }
