@@ -59,11 +59,11 @@ export async function makeRequest(
   const resolving = { resolveImage: options.pull === true ? 'always' : undefined, byDefault: 'changed' } as const
   const pinned = await pinRequest(context, stack, converted, { ...options, ...resolving, built, running })
   const paths = await readImageVolumes(context, project, pinned.Services ?? [], { ...options, running })
-  const final = withImageVolumes(model, paths)
+  const final = withImageVolumes(model, paths, project.volumesFrom)
   const failed = await permanentlyFailed(context, stack, running)
   const services = (pinned.Services ?? []).map(spec => {
     const key = nameInStack(stack, spec.Name ?? '')
-    const service = paths.has(key) ? final.services[key] : undefined
+    const service = paths.has(key) || Object.hasOwn(project.volumesFrom ?? {}, key) ? final.services[key] : undefined
     const specWithImageVolumes = service && convertService({ stack, model: final, isShoal: true }, key, service)
     const isForced = failed.has(spec.Name) || options.recreates(key)
     const before = running.find(({ Spec }) => Spec?.Name === spec.Name)

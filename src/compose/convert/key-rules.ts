@@ -202,7 +202,11 @@ const SERVICE_KEYS: readonly Group[] = [
     '',
   ],
   ['warned', 'volumes[].bind.selinux', 'containers have no SELinux labels'],
-  ['refused', 'volumes_from', 'two services can be on different nodes; give both the same volume'],
+  [
+    'refused',
+    'volumes_from',
+    'two services can be on different nodes; deploy with `shoal up`, which keeps them together',
+  ],
   ['warned', 'external_links', 'a service finds all others by name on a network that they share'],
   ['warned', 'attach', '`shoal service logs` shows the output of any service'],
   ['warned', 'pull_refresh_after', 'each deploy asks the registry: --resolve-image'],

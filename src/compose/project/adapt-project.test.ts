@@ -317,11 +317,11 @@ test('links that lead out of a folder, and scripts with CRLF, get a warning', as
 test('all problems come in one message', async () => {
   const said = await refusal(`
     services:
-      a: {image: x, network_mode: 'service:b', volumes_from: [b], volumes: ['./a.conf:/a.conf']}
+      a: {image: x, network_mode: 'service:b', volumes_from: ['container:z'], volumes: ['./a.conf:/a.conf']}
       b: {image: x, environment: {PASSWORD: 'secret://db'}, cpus: 1, deploy: {resources: {limits: {cpus: '2'}}}}
       c: {command: x}
     volumes: {v: {driver_opts: {type: none, o: bind, device: ./v}}}`)
-  const keys = ['network_mode', 'volumes_from', 'volumes[0]', 'PASSWORD', 'cpus', 'services.c', 'device']
+  const keys = ['network_mode', 'volumes_from[0]', 'volumes[0]', 'PASSWORD', 'cpus', 'services.c', 'device']
   assert.deepEqual(
     keys.filter(key => !said.includes(`${key}: `)),
     [],

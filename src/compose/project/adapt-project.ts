@@ -8,12 +8,14 @@ import { withOverlays } from './adapt-networks.ts'
 import { keepsImageVolumes, withComposeDefaults, withAnonymousVolumesNamed } from './adapt-services.ts'
 import { checkConversion, checkPortability, type ClusterFacts } from './check-project.ts'
 import { clusterKey, withClusterNames } from './cluster-names.ts'
+import { withContainersAsServices } from './container-names.ts'
 import { withBoundFolders, withDataVolumes, type DataFolder } from './data-folders.ts'
 import { withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { writtenSources } from './relative-mounts.ts'
 import { withGroups } from './service-groups.ts'
 import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
+import { splitVolumesFrom, withInheritedMounts, type VolumesFrom } from './volumes-from.ts'
 import { foldersKeptAsCopies, isWritten, type DeployedCopies } from './written-mounts.ts'
 
 export interface ProjectOptions extends ClusterFacts {
@@ -44,6 +46,8 @@ export interface Project {
   readonly data: readonly DataFolder[]
   /** The services whose images' VOLUME paths should get named volumes; see `withImageVolumes()`. */
   readonly keepsImageVolumes: readonly string[]
+  /** Already applied to `model`, except for the VOLUME paths of images. */
+  readonly volumesFrom?: VolumesFrom
   /** A line of the plan for each group of services that share a node. */
   readonly groups?: readonly string[]
   readonly warnings: readonly string[]
@@ -72,11 +76,12 @@ function applyComposeSemantics(
   options: ProjectOptions & { readonly root: string; readonly copies: ReadonlySet<string> },
   shipper: MountShipper,
   faults: Faults,
-): Pick<Project, 'model' | 'data' | 'keepsImageVolumes' | 'groups'> {
+): Pick<Project, 'model' | 'data' | 'keepsImageVolumes' | 'groups' | 'volumesFrom'> {
   const { stack, root, hostNodes, localNode } = options
   const mayChange = (name: string): boolean => options.unchanged?.has(name) !== true
-  checkPortability(loaded, root, options, faults)
-  const named = withAnonymousVolumesNamed(withOverlays(loaded, faults), faults)
+  const resolved = withContainersAsServices(loaded, faults)
+  checkPortability(resolved, root, options, faults)
+  const named = withInheritedMounts(withAnonymousVolumesNamed(withOverlays(resolved, faults), faults))
   const { model: withVolumes, folders: data } =
     localNode === undefined
       ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
@@ -85,7 +90,7 @@ function applyComposeSemantics(
   const { model: placed, lines: groups } = withGroups(withVolumes, pinned, options, faults)
   const written = writtenSources(named, mount => isWritten(mount, options.copies))
   return {
-    model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack),
+    ...splitVolumesFrom(withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack)),
     data,
     groups: options.nodeCount > 1 ? groups : [],
     keepsImageVolumes: Object.entries(loaded.services).flatMap(([name, service]) =>

@@ -8,6 +8,7 @@ import { withAlias } from './adapt-networks.ts'
 import { reporterAt } from './reporter.ts'
 import { mapServices } from './map-services.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
+import { allDonorsOf, isDonor, splitVolumesFrom, withInheritedMounts, type VolumesFrom } from './volumes-from.ts'
 
 const DISPOSABLE = /(^|\/)((node_modules|vendor|\.?venv|\.next|\.nuxt|\.?cache|tmp|run)(\/|$)|(dist|build|target)\/?$)/
 const TASK_TEMPLATE = /\{\{[^{}]*(?<![\w)])\.(Service|Node|Task)\./
@@ -18,7 +19,7 @@ export function withAnonymousVolumesNamed(model: StackModel, faults: Faults): St
   const services = Object.entries(model.services).map(([name, service]) => {
     const keep = (mount: MountModel, at: number): MountModel => {
       const target = posix.normalize(mount.target ?? '')
-      if (mount.type !== 'volume' || (mount.source ?? '') !== '' || isDisposable(target)) return mount
+      if (mount.type !== 'volume' || (mount.source ?? '') !== '' || !needsName(model, name, target)) return mount
       const reporter = reporterAt(model, faults, ['services', name, 'volumes', at])
       if (!isSingleReplica(service)) {
         reporter.warn([], `${target} starts empty in each new task; give the volume a name to keep its data`)
@@ -45,6 +46,11 @@ export function isDisposable(target: string): boolean {
   return DISPOSABLE.test(target)
 }
 
+/** Other services find a volume only by its name, so a donor of `volumes_from` needs one even for disposable files. */
+function needsName(model: StackModel, service: string, target: string): boolean {
+  return !isDisposable(target) || isDonor(model, service)
+}
+
 /** The key of the volume that keeps the data of a service at a path. */
 export function keptVolumeKey(service: string, target: string): string {
   return nameForPath(`${service}${target.replace(/\/$/, '')}`, VOLUME_NAME_MAX)
@@ -58,15 +64,27 @@ export function isSingleReplica({ deploy, scale }: ServiceModel): boolean {
  * Gives the services the volumes that their images declare, under names that outlast their tasks.
  * @param pathsOf the paths of an image's VOLUME instructions, by service
  */
-export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string, readonly string[]>): StackModel {
+export function withImageVolumes(
+  given: StackModel,
+  pathsOf: ReadonlyMap<string, readonly string[]>,
+  volumesFrom: VolumesFrom = {},
+): StackModel {
+  const model = mapServices(given, (service, name) =>
+    Object.hasOwn(volumesFrom, name) ? { ...service, volumes_from: volumesFrom[name] } : service,
+  )
   const mounting = mapServices(model, (service, name) => {
     const { volumes = [], tmpfs = [], deploy } = service
     const clean = (path: string): string => posix.resolve('/', path)
-    const taken = [...volumes.map(({ target = '' }) => target), ...tmpfs.map(text => text.split(':')[0] ?? '')]
+    const inherited = allDonorsOf(model, name).flatMap(donor => pathsOf.get(donor) ?? [])
+    const taken = [
+      ...inherited,
+      ...volumes.map(({ target = '' }) => target),
+      ...tmpfs.map(text => text.split(':')[0] ?? ''),
+    ]
     const targets = [...new Set((pathsOf.get(name) ?? []).map(clean))]
-      .filter(path => !taken.map(clean).includes(path) && !isDisposable(path))
+      .filter(path => !taken.map(clean).includes(path) && needsName(model, name, path))
       .sort()
-    if (targets.length === 0) return service
+    if (targets.length + inherited.length === 0) return service
     // Force stop-first, or the old and the new task would write the same files.
     const [update, rollback] = [deploy?.update_config, deploy?.rollback_config].map(
       config => config && { ...config, order: 'stop-first' as const },
@@ -77,7 +95,7 @@ export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string,
       deploy: { ...deploy, ...(update && { update_config: update }), ...(rollback && { rollback_config: rollback }) },
     }
   })
-  return withAnonymousVolumesNamed(mounting, new Faults())
+  return splitVolumesFrom(withInheritedMounts(withAnonymousVolumesNamed(mounting, new Faults()))).model
 }
 
 /** Whether the image's VOLUME paths can get named volumes, which requires that only one task runs at a time. */

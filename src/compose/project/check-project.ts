@@ -6,7 +6,10 @@ import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { reporterAt, type Reporter } from './reporter.ts'
+import { keepsImageVolumes } from './adapt-services.ts'
 import { isWithin } from './local-tree.ts'
+import { isGlobal } from './ties.ts'
+import { donorsOf } from './volumes-from.ts'
 
 const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
 /** Ports of databases and debuggers, which development files often publish with a default password or none. */
@@ -23,6 +26,7 @@ export function checkPortability(model: StackModel, root: string, cluster: Clust
   for (const [name, service] of Object.entries(model.services)) {
     const reporter = reporterAt(model, faults, ['services', name])
     checkNamespaces(service, reporter)
+    for (const donor of donorsOf(service)) checkSharing(model, service, donor, 'volumes_from', reporter)
     checkSecretReferences(service, reporter)
     if (cluster.localNode === undefined) checkPorts(service, reporter)
   }
@@ -62,6 +66,13 @@ function checkNamespaces(service: ServiceModel, reporter: Reporter): void {
     if (other !== undefined)
       reporter.fault([key], `two services can be on different nodes: ${remedy}, or run both programs in one container`)
   }
+}
+
+/** A service can share something with one container of another service, on that container's node. */
+function checkSharing(model: StackModel, service: ServiceModel, other: string, key: string, reporter: Reporter): void {
+  if (isGlobal(service)) reporter.fault([key], `a global service cannot stay on the node of ${other}`)
+  else if (!keepsImageVolumes(model.services[other] ?? {}))
+    reporter.fault([key], `${other} has to run one container at a time: give it one replica, and no start-first`)
 }
 
 /** Refuses Uncloud's `secret://NAME` values. Shoal does not resolve them, so that text would become the password. */

@@ -48,7 +48,7 @@ export function writtenName(key: string, { deploy }: ServiceModel): string {
 }
 
 function withRenamedReferences(service: ServiceModel, keyOf: (name: string) => string): ServiceModel {
-  const { depends_on: dependencies, links, build } = service
+  const { depends_on: dependencies, links, build, volumes_from: donors } = service
   const contexts = Object.entries(build?.additional_contexts ?? {}).map(
     ([key, value]) => [key, value.replace(/(?<=^service:).*/, keyOf)] as const,
   )
@@ -58,6 +58,7 @@ function withRenamedReferences(service: ServiceModel, keyOf: (name: string) => s
       depends_on: Object.fromEntries(Object.entries(dependencies).map(([name, each]) => [keyOf(name), each])),
     }),
     ...(links && { links: links.map(link => link.replace(/^[^:]*/, keyOf)) }),
+    ...(donors && { volumes_from: donors.map(donor => donor.replace(/^[^:]*/, keyOf)) }),
     ...(contexts.length > 0 && { build: { ...build, additional_contexts: Object.fromEntries(contexts) } }),
   }
 }

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProjectFolder } from '../../../test/support/project-folder.ts'
 import { loadStack } from '../load/load-stack.ts'
+import type { StackModel } from '../model.ts'
 import { adaptProject, type Project } from './adapt-project.ts'
+import { withImageVolumes } from './adapt-services.ts'
 import type { HostNodes } from './host-data.ts'
 
 type Deployed = Partial<Omit<HostNodes, 'running'>> & { readonly running?: Readonly<Record<string, string>> }
@@ -99,4 +101,32 @@ test('no group is promised while a manager is too old for it', async () => {
   const project = await adapt({ proxy: PROXY, web: {} }, { outdatedManagers: ['h2'] })
   assert.deepEqual([besideOf(project), project.groups], [undefined, []])
   assert.match(project.warnings.join(), /upgrade h2 to Shoal 0\.5\.0 or later/)
+})
+
+/** As in "/data=aa:ro", with the generated part of volumes' names left out. */
+const mountsOf = ({ services }: StackModel, name: string): string =>
+  (services[name]?.volumes ?? [])
+    .map(
+      ({ target, source = '', read_only: isReadOnly }) => `${target}=${source.split('-')[0]}${isReadOnly ? ':ro' : ''}`,
+    )
+    .join(' ')
+
+test('volumes_from gives a service the mounts of another, and the VOLUME paths of its image', async () => {
+  const project = await adapt({
+    app: { container_name: 'cloud', volumes: ['aa:/data', '/run/php', { type: 'tmpfs', target: '/t' }] },
+    web: { volumes_from: ['container:cloud:ro'], ports: ['80:80'] },
+    cron: { volumes_from: ['web'], volumes: ['bb:/data/'] },
+  })
+  assert.deepEqual(project.groups, ['On one node: app, cron, web, which share the volumes of app, the volumes of web'])
+  assert.equal(project.model.services['web']?.depends_on?.['app']?.condition, 'service_started')
+  const paths = new Map(Object.entries({ app: ['/html'], cron: ['/html', '/own'] }))
+  const model = withImageVolumes(project.model, paths, project.volumesFrom)
+  assert.equal(mountsOf(model, 'web'), '/data=aa:ro /run/php=app:ro /html=app:ro')
+  assert.match(mountsOf(model, 'cron'), /^\/data\/?=bb \/run\/php=app:ro \/own=cron \/html=app:ro$/)
+  assert.ok(Object.values(model.services).every(service => !('volumes_from' in service)))
+})
+
+test('volumes_from needs a single container to take the volumes from', async () => {
+  await assert.rejects(adapt({ app: { scale: 2 }, web: { volumes_from: ['app'] } }), /app has to run one container/)
+  await assert.rejects(adapt({ web: { volumes_from: ['container:other'] } }), /no service has the container_name other/)
 })

@@ -3,6 +3,7 @@ import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts
 import type { ServiceModel } from '../model-service.ts'
 import type { KeyPath, StackModel } from '../model.ts'
 import { isSingleReplica } from './adapt-services.ts'
+import { donorsOf } from './volumes-from.ts'
 
 /** Devices that the kernel of every node provides. */
 const COMMON_DEVICE = /^\/dev\/(net(\/tun)?|fuse|ppp|null|zero|u?random|kmsg|log|shm|pts|mqueue|hugepages)?(\/|$)/
@@ -114,7 +115,10 @@ export function tiesOf(model: StackModel): readonly Tie[] {
     services: names.filter(name => localVolumesOf(model, name).includes(key)),
   }))
   const bySocket = names.map(name => ({ services: [name, ...seenBy(model, name)], reason: 'the Docker socket' }))
-  return [...byPath, ...bySocket, ...byVolume].filter(({ services }) => services.length > 1)
+  const byDonor = names.flatMap(name =>
+    donorsOf(model.services[name] ?? {}).map(donor => ({ services: [name, donor], reason: `the volumes of ${donor}` })),
+  )
+  return [...byPath, ...bySocket, ...byDonor, ...byVolume].filter(({ services }) => services.length > 1)
 }
 
 export function groupsOf(ties: readonly Tie[]): readonly Group[] {
