@@ -5,11 +5,11 @@ import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'
 import { fetchKey } from '../src/api/swarm/next-images.ts'
 import type { Clock } from '../src/base/clock.ts'
-import { messageOf } from '../src/base/errors.ts'
+import { hasCode, messageOf } from '../src/base/errors.ts'
 import { Limiter } from '../src/base/async/limiter.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { isSameData } from '../src/base/same-data.ts'
-import { isRetryable, isVolumeWait, type Controller, type StartReport, type TaskClients } from './exec/controller.ts'
+import { isLocalWait, isRetryable, type Controller, type StartReport, type TaskClients } from './exec/controller.ts'
 import { nextOp, stateAfterFailure, type TaskOp } from './exec/next-op.ts'
 
 /** Retry interval for a step that may succeed later. */
@@ -180,10 +180,11 @@ export class TaskManager implements AsyncDisposable {
       await this.#advance(op.to.state, op.to.message, '')
     } catch (err) {
       if (step.signal.aborted) return
+      if (hasCode(err, 'owner-stopped')) return await this.#advance('shutdown', messageOf(err), '')
       if (!isStop && !isRetryable(err))
         return await this.#advance(stateAfterFailure(this.#status.state), this.#status.message, messageOf(err))
       this.#logger.debug('step failed, will try again', { action: op.action, err })
-      if (isVolumeWait(err) && this.#misses >= QUIET_MISSES) await this.#explain(messageOf(err))
+      if (isLocalWait(err) && this.#misses >= QUIET_MISSES) await this.#explain(messageOf(err))
       await this.#pause(
         isStop
           ? delayAfter(++this.#failures, FAILURE_BACKOFF)

@@ -11,7 +11,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { DatabaseInUse, serverIn } from '../engine/container/database-guard.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import { NO_SOCKETS } from '../engine/container/tcp-sockets.ts'
-import type { Engine } from '../engine/engine.ts'
+import type { CreateContainerRequest, Engine } from '../engine/engine.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
@@ -64,13 +64,16 @@ export interface ContainerSurroundings {
 /** Runs a task as a container with the task's name. */
 export class ContainerController implements Controller {
   readonly #around: ContainerSurroundings
+  readonly #adjust: (request: CreateContainerRequest) => CreateContainerRequest
   #task: Task
   #volumeWarning: string | undefined
   #healthOutput: string | undefined
   /** Known not to have run, so a new container would repeat nothing. */
   #isUnstarted = false
 
-  constructor(task: Task, around: ContainerSurroundings) {
+  /** @param adjust changes the request for each container that is created */
+  constructor(task: Task, around: ContainerSurroundings, adjust = (request: CreateContainerRequest) => request) {
+    this.#adjust = adjust
     this.#task = task
     this.#around = around
   }
@@ -103,7 +106,7 @@ export class ContainerController implements Controller {
     const container = await this.#require()
     const id = container.Id ?? this.#name
     // A container that has run before is not started again; wait() returns its exit status.
-    if (NEVER_STARTED.test(container.State?.StartedAt ?? '')) {
+    if (hasNeverStarted(container)) {
       // Hosts cannot answer an address that they do not know yet, and a command may not try again.
       if (this.#task.oneOff !== undefined && this.#task.networks.length > 0) await clients.settled('reachable', signal)
       await this.#admitAndStart(id, signal)
@@ -209,7 +212,7 @@ export class ContainerController implements Controller {
   ): Promise<void> {
     const { engine, node } = this.#around
     try {
-      await engine.containers.create(containerRequest(this.#task, taskContext(this.#task, node()), files))
+      await engine.containers.create(this.#adjust(containerRequest(this.#task, taskContext(this.#task, node()), files)))
     } catch (error) {
       // An earlier attempt has already created this task's container.
       if (hasCode(error, 'name-in-use') && (await this.#find()) !== undefined) return
@@ -422,6 +425,10 @@ export class ContainerController implements Controller {
     if (state?.Error) throw new ShoalError('unknown', 'task-exited', `task: ${state.Error}`)
     return true
   }
+}
+
+export function hasNeverStarted({ State }: ContainerInspectResponse): boolean {
+  return NEVER_STARTED.test(State?.StartedAt ?? '')
 }
 
 async function ignoring(codes: readonly ErrorCode[], promise: Promise<void>): Promise<void> {

@@ -6,9 +6,9 @@ import type { ShoalError } from '../../src/base/errors.ts'
 /**
  * Runs one task, one step at a time. The task manager never calls two methods at once, except update() and logs().
  * Every step is idempotent: after a restart of the agent it continues from the existing state. After a ShoalError
- * `dependency-missing` or `volume-not-ready` the step is retried; any other error ends the task (rejected before its
- * start, failed after it) and becomes the task's error message. After an abort a step soon rejects with
- * `signal.reason` and leaves nothing half done.
+ * `dependency-missing`, `volume-not-ready` or `owner-not-ready` the step is retried. After `owner-stopped` the task is
+ * shut down. Any other error ends the task (rejected before its start, failed after it) and becomes the task's error
+ * message. After an abort a step soon rejects with `signal.reason` and leaves nothing half done.
  */
 export interface Controller {
   /** Applies changes to the task: its desired state and network addresses. */
@@ -84,10 +84,11 @@ export interface TaskLogEntry {
  * succeed, perhaps on another node.
  */
 export function isRetryable(error: unknown): boolean {
-  return (error as Partial<ShoalError> | undefined)?.code === 'dependency-missing' || isVolumeWait(error)
+  return (error as Partial<ShoalError> | undefined)?.code === 'dependency-missing' || isLocalWait(error)
 }
 
-/** Only the node knows why a task waits for its sticky volumes, so the reason goes into the task's status. */
-export function isVolumeWait(error: unknown): boolean {
-  return (error as Partial<ShoalError> | undefined)?.code === 'volume-not-ready'
+/** Only the node knows why a task waits for its sticky volumes or its owner, so the reason goes into its status. */
+export function isLocalWait(error: unknown): boolean {
+  const code = (error as Partial<ShoalError> | undefined)?.code
+  return code === 'volume-not-ready' || code === 'owner-not-ready'
 }

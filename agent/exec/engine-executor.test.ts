@@ -418,3 +418,54 @@ test('logs are split into lines with stream and time stamp, framed or raw', asyn
   assert.deepEqual(await read(), ['stdout 2026-01-01T00:00:00.1Z out\n', 'stderr 2026-01-01T00:00:00.2Z err\n'])
   assert.match(fake.calls.at(-1) ?? '', /"timestamps":true,"tail":5/)
 })
+
+/** A VPN with a health check, and a client in its network that waits for that check. */
+function sidecarWorld() {
+  const { fake, executor, clock } = world()
+  const labels = { 'com.docker.stack.namespace': 's' }
+  const ownerTask = (id: string): Task =>
+    task(
+      { labels, healthcheck: { test: ['CMD', 'true'] } },
+      { id, annotations: { name: id }, serviceAnnotations: { name: 's_vpn', labels } },
+    )
+  const startOwner = async (id: string): Promise<void> => {
+    await executor.createController(ownerTask(id)).prepare(idle())
+    await fake.engine.containers.start(id)
+  }
+  const serviceAnnotations = { name: 's_web', labels: { ...labels, 'shoal.depends-on': 'vpn:healthy' } }
+  const sidecarTask = task({ hostname: 'own', host: { networkMode: 'service:vpn' } }, { serviceAnnotations })
+  return { fake, clock, startOwner, createSidecar: () => executor.createController(sidecarTask) }
+}
+
+test('a sidecar is ready without its owner, but starts only in the network of a healthy one', async () => {
+  const { fake, startOwner, createSidecar } = sidecarWorld()
+  const sidecar = createSidecar()
+  await sidecar.prepare(idle())
+  assert.equal(fake.container(NAME).request.hostConfig?.NetworkMode, 'none')
+  await assert.rejects(sidecar.start(idle(), alone), isRetryable)
+  await startOwner('v1')
+  await assert.rejects(sidecar.start(idle(), alone), { message: 'waits for s_vpn to be healthy on this node' })
+  assert.equal(fake.container(NAME).status, 'created')
+  fake.setHealth('v1', 'healthy')
+  await sidecar.start(idle(), alone)
+  const { status, request } = fake.container(NAME)
+  assert.deepEqual(
+    [status, request.hostConfig?.NetworkMode, request.config.Hostname],
+    ['running', 'container:id-v1', ''],
+  )
+})
+
+test('a sidecar ends with its owner, also after a restart of the agent, but fails for its own crash', async () => {
+  for (const ending of ['v1', NAME]) {
+    const { fake, clock, startOwner, createSidecar } = sidecarWorld()
+    await startOwner('v1')
+    fake.setHealth('v1', 'healthy')
+    await createSidecar().start(idle(), alone)
+    const code = ending === NAME ? 'task-exited' : 'owner-stopped'
+    const ended = assert.rejects(createSidecar().wait(idle(), alone), { code })
+    fake.exit(ending, 1)
+    await clock.advance(5_000)
+    await ended
+    assert.equal(fake.container(NAME).status, 'exited')
+  }
+})

@@ -1,4 +1,5 @@
 import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/generated/objects.ts'
+import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -14,6 +15,7 @@ import type { IngressProxy, VolumeGate } from './feature-hooks.ts'
 import { NetworkProgrammer } from './network-programmer.ts'
 import type { PlainAttachments } from './plain-attachments.ts'
 import type { TaskImages } from './pull-image.ts'
+import { SidecarController } from './sidecar-controller.ts'
 import type { TaskFileStore } from './task-files.ts'
 import { StartLimiter } from '../engine/start-limiter.ts'
 
@@ -75,7 +77,8 @@ export class EngineExecutor implements Executor {
     const { engine, files, images, attachments, clock, logger } = this.#options
     if (task.spec?.attachment !== undefined && attachments !== undefined)
       return new AttachmentController(task, { engine, attachments, networks: this.#networks })
-    const controller = new ContainerController(task, {
+    const Kind = ownersOf(task.spec, task.serviceAnnotations).length > 0 ? SidecarController : ContainerController
+    const controller = new Kind(task, {
       engine,
       files,
       clock,

@@ -1,3 +1,4 @@
+import { joinsNetwork } from '../../src/api/swarm/host/sidecars.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { supports, versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
 import { dashboardOf, takenByDashboard } from '../../src/api/swarm/http/dashboard-route.ts'
@@ -116,6 +117,9 @@ function routeFaults(
     ...missing.map(name => missingSecret(view, spec, name)),
     ...(usesHostNetwork
       ? ['a service on the host network cannot have HTTP routes; give it a network of the cluster']
+      : []),
+    ...(joinsNetwork(spec.task)
+      ? ["a service in another's network cannot have HTTP routes; give them to that one"]
       : []),
     ...[ownCertificateFault(view, read.routes) ?? []].flat(),
     ...proxyLoadFaults(view, read.routes),

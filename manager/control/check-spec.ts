@@ -1,4 +1,5 @@
 import { supports, versionNeeded, withVersions, type Ability } from '../../src/api/swarm/capability.ts'
+import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import { EARLY_NAMES_LABEL } from '../../src/api/swarm/labels/network-labels.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
@@ -37,7 +38,19 @@ export function checkSpec(
   checkHttpRoutes(view, checked, routeCache, before, servicesAfterDeployment)
   checkPowers(view, spec, before?.spec)
   checkLabelVersions(view, spec, before?.spec)
+  checkSidecarVersions(view, spec, before?.spec)
   return checked
+}
+
+/** An older leader would place a sidecar away from its owner, where it never starts. */
+function checkSidecarVersions(view: StoreView, spec: ServiceSpec, before: ServiceSpec | undefined): void {
+  const [owner] = ownersOf(spec.task, spec.annotations)
+  if (owner === undefined || ownersOf(before?.task, before?.annotations).length > 0) return
+  const older = managersWithout(view, 'service-groups').filter(node => node.description)
+  if (older.length > 0)
+    throw invalidSpec(
+      `service:${owner.name} needs ${versionNeeded('service-groups')} on all managers; upgrade ${withVersions(older)}`,
+    )
 }
 
 /**

@@ -1,6 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { addedPowers, allowedPowers } from '../../src/api/swarm/host/host-powers.ts'
 import { hostSettingsToJson } from '../../src/api/swarm/host/host-settings.ts'
+import { ownerIn } from '../../src/api/swarm/host/sidecars.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { HostSettings, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -33,7 +34,9 @@ function networksOf(
   networks: readonly NetworkAttachmentConfig[],
   { networkMode, aliases: more }: HostSettings,
 ): readonly NetworkAttachmentConfig[] {
-  if (networkMode !== '') return [{ target: networkMode, aliases: [], addresses: [], driverOptions: {} }]
+  // A sidecar has no network but its owner's, whichever version of Shoal places or runs it.
+  const target = ownerIn(networkMode) === undefined ? networkMode : 'none'
+  if (target !== '') return [{ target, aliases: [], addresses: [], driverOptions: {} }]
   if (more.length === 0) return networks
   return networks.map(network =>
     isPredefinedNetwork(network.target)

@@ -2,6 +2,7 @@ import { encode } from '../../src/api/codec/codec.ts'
 import { missingLogDriver } from '../../src/api/engine/log-drivers.ts'
 import { checkPortSources, refusePortSources } from '../../src/api/engine/port-sources.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { joinsNetwork } from '../../src/api/swarm/host/sidecars.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { readAffinityLabel, readEarlyNamesLabel, readReachesLabel } from '../../src/api/swarm/labels/network-labels.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/labels/depends-on.ts'
@@ -47,6 +48,9 @@ function impossible(spec: ServiceSpec): readonly string[] {
         'leave them out, or publish them with mode=host',
     )
   }
+  const { hosts = [], dnsConfig } = task?.container ?? {}
+  if (joinsNetwork(task) && (endpoint?.ports.length ?? 0) + hosts.length + (dnsConfig?.nameservers.length ?? 0) > 0)
+    reasons.push("a service in another's network has no ports, name servers or hosts of its own: give them to that one")
   reasons.push(...volumeLabelProblems(spec), ...backupScheduleProblems(spec))
   const affinity = orReason(() => readAffinityLabel(spec))
   const dependsOn = orReason(() => readDependsOnLabel(spec.annotations?.labels ?? {}))

@@ -1,11 +1,12 @@
-/** Makes the tasks of a service group follow it to another node. */
+/** Makes the tasks of a service group follow it to another node, and sidecars follow their owners. */
 import type { Task } from '../../src/api/generated/objects.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
+import { OWNER_STOPPED } from '../../src/api/swarm/status-messages.ts'
 import { isInitializing, isJobMode, occupiesNode, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { concernsTasks } from '../store/node-status.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
-import { nodeOfGroup, serviceGroupOfVolume, serviceGroups } from '../store/service-groups.ts'
+import { nodeOfMember, serviceGroupOfVolume, serviceGroups } from '../store/service-groups.ts'
 import { isNodeLost, isNodeOpen } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -17,9 +18,16 @@ export function mustFollowGroup(plan: ServicePlan, task: Task): boolean {
   const group = serviceGroups(plan.view).get(task.serviceId)
   if (group === undefined || !occupiesNode(task) || task.volumes !== undefined) return false
   if (isNodeLost(plan.node(task.nodeId)) || isInitializing(task) || runsToCompletion(plan)) return false
-  const node = plan.node(nodeOfGroup(plan.view, group) ?? task.nodeId)
+  const node = plan.node(nodeOfMember(plan.view, group, task) ?? task.nodeId)
   if (node === undefined || node.id === task.nodeId) return false
   return isNodeOpen(node) && nodeMeetsConstraints(task.spec?.placement?.constraints, node)
+}
+
+/**
+ * Whether its node has shut a sidecar down with its owner, which is no failure. A job may have been cut short, though.
+ */
+export function hasLostOwner(plan: ServicePlan, { status }: Task): boolean {
+  return status?.state === 'shutdown' && status.message === OWNER_STOPPED && !runsToCompletion(plan)
 }
 
 function runsToCompletion(plan: ServicePlan): boolean {

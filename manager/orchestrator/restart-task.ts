@@ -7,7 +7,7 @@ import {
 } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isJobMode, isTaskLive, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
-import { mustFollowGroup } from './follow-group.ts'
+import { hasLostOwner, mustFollowGroup } from './follow-group.ts'
 import { newTask, successorByUpdate } from './new-task.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
@@ -20,11 +20,12 @@ import type { StopReason } from './stop-gate.ts'
 const MOVE_REASONS: Partial<Record<StopReason, string>> = {
   'volume-moves': 'it follows its volumes',
   'group-moves': 'it follows its group',
+  'owner-stopped': 'it follows its owner',
 }
 
 /** Why a desired task cannot go on as it is; undefined if it can. */
 export function endReasonOf(plan: ServicePlan, task: Task): StopReason | undefined {
-  if (isTerminal(stateOf(task))) return 'ended'
+  if (isTerminal(stateOf(task))) return hasLostOwner(plan, task) ? 'owner-stopped' : 'ended'
   const hold = plan.volumeHold(task)
   if (hold === 'stop') return 'volume-moves'
   if (mustFollowGroup(plan, task)) return 'group-moves'

@@ -29,6 +29,7 @@ export type StopReason =
   | 'scaled-down'
   | 'volume-moves'
   | 'group-moves'
+  | 'owner-stopped'
   | 'node-lost'
   /** With these two, only a task that does not serve, or cannot have a successor beside it, stops at once. */
   | 'node-drained'

@@ -1,8 +1,9 @@
 import { normalizeArchitecture } from '../../src/api/swarm/task-images.ts'
-import { supports } from '../../src/api/swarm/capability.ts'
+import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { gpuDemandOf } from '../../src/api/swarm/host/gpus.ts'
 import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../src/api/swarm/host/host-powers.ts'
+import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import type { Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { Platform } from '../../src/api/generated/specs.ts'
 import { CONSTRAINTS_NOT_SATISFIED, INSUFFICIENT_RESOURCES } from '../../src/api/swarm/status-messages.ts'
@@ -32,6 +33,7 @@ export function createFilters(given: Task, surroundings: Surroundings): readonly
     constraintFilter(task),
     platformFilter(task),
     powerFilter(task),
+    sidecarFilter(task),
     // Late, so that a disk is blamed only on nodes that would do with room.
     diskFilter(),
     nearlyFullFilter(),
@@ -169,6 +171,17 @@ function powerFilter(task: Task): Filter | undefined {
     isFit: load => refused(load).length === 0,
     explain: onNodes('the label shoal.allow does not allow what the task asks for on'),
     lacks: load => refused(load).map(({ setting }) => ({ reason: `not allowed there: ${setting}` })),
+  }
+}
+
+function sidecarFilter(task: Task): Filter | undefined {
+  if (ownersOf(task.spec, task.serviceAnnotations).length === 0) return undefined
+  const reason = `sidecars need ${versionNeeded('service-groups')}`
+  return {
+    name: 'version',
+    isFit: ({ node }) => supports(node, 'service-groups'),
+    explain: onNodes(`${reason}, which is not on`),
+    lacks: () => [{ reason }],
   }
 }
 

@@ -1,7 +1,7 @@
 /** Keeps the tasks of a service group on one node. */
 import type { Task } from '../../src/api/generated/objects.ts'
 import { originOf } from '../../src/api/swarm/one-off.ts'
-import { activeMembers, nodeOfGroup, openNodesFor, serviceGroups, type ServiceGroup } from '../store/service-groups.ts'
+import { activeMembers, nodeOfMember, openNodesFor, serviceGroups, type ServiceGroup } from '../store/service-groups.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { prospectiveTaskOfSlot } from '../store/volume-group.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
@@ -38,7 +38,10 @@ export class GroupFilters {
     let known: { readonly placed: number; readonly nodeId: string | undefined } | undefined
     const whyNot = (load: NodeLoad): string | undefined => {
       if (known?.placed !== this.#placed.length)
-        known = { placed: this.#placed.length, nodeId: nodeOfGroup(view, group, this.#placed) ?? this.#holderOf(group) }
+        known = {
+          placed: this.#placed.length,
+          nodeId: nodeOfMember(view, group, task, this.#placed) ?? this.#holderOf(group),
+        }
       if (known.nodeId === undefined) return this.#whyUnfit(group, load)
       const node = view.get('node', known.nodeId)
       return known.nodeId === load.node.id ? undefined : `its group is on node ${node ? hostOf(node) : known.nodeId}`

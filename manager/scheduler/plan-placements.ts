@@ -1,5 +1,6 @@
 import type { ClusterMounts } from '../../src/api/generated/cluster-volumes.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
+import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/generated/specs.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
@@ -199,13 +200,15 @@ class Run implements Disposable {
   #spread(group: readonly Task[]): void {
     const [first] = group
     if (first === undefined) return
-    const filters = [...createFilters(first, this.#surroundings), ...this.#homes.oneOffFiltersOf(first)]
+    const own = [...createFilters(first, this.#surroundings), ...this.#homes.oneOffFiltersOf(first)]
+    const withGroup = [...own, ...this.#groupFilters.of(first)]
+    // Data that lies away from a service group keeps its task there, but a sidecar could not start.
+    const filters = ownersOf(first.spec, first.serviceAnnotations).length > 0 ? withGroup : own
     const isSticky = this.#homes.needsOf(first).length > 0
     const free = isSticky ? group.filter(task => !this.#placeAtData(task, filters)) : group
     if (free.length === 0) return
     const volumes = isSticky ? this.#homes.filterOf(this.#homes.needsOf(free[0] ?? first)) : undefined
-    // A task whose data lies away from its service group has been placed at its data.
-    const all = [...filters, ...this.#groupFilters.of(first), ...(volumes === undefined ? [] : [volumes])]
+    const all = volumes === undefined ? withGroup : [...withGroup, volumes]
     const tree = this.#treeOf(first, [...this.#loads.values()], all, preparedNodes(this.#surroundings.view, free))
     for (const [index, task] of free.entries()) {
       // The task before it may have made the volume that this one shares.

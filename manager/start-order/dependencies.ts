@@ -1,4 +1,5 @@
 import { DEPENDS_ON_LABEL, readDependsOnLabel, type ServiceDependency } from '../../src/api/swarm/labels/depends-on.ts'
+import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
@@ -11,6 +12,11 @@ export interface FoundDependency extends ServiceDependency {
   readonly target: Service | undefined
 }
 
+/**
+ * The node of a sidecar checks its owner's health, and ends the sidecar with it. A wait here could last for ever: the
+ * owner does not serve before its ports answer, which the sidecar may open.
+ */
+const ON_OWNER = { condition: 'started', restarts: false } as const
 const NONE: readonly ServiceDependency[] = []
 
 /** The service's dependencies. Labels are validated when they are written; an invalid one is ignored here. */
@@ -22,7 +28,12 @@ export function dependenciesOf({ spec }: Pick<Service, 'spec'>): readonly Servic
 }
 
 export function findDependencies(view: StoreView, service: Service): readonly FoundDependency[] {
-  return dependenciesOf(service).map(dependency => ({ ...dependency, ...findTarget(view, service, dependency.name) }))
+  return dependenciesOf(service).map(dependency => ({
+    ...dependency,
+    ...findTarget(view, service, dependency.name),
+    ...(ownersOf(service.spec?.task, service.spec?.annotations).some(({ name }) => name === dependency.name) &&
+      ON_OWNER),
+  }))
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The services of a Compose project that have to run on one node, and which node that is. */
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
+import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import { besideOf } from '../../src/api/swarm/labels/beside.ts'
 import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
@@ -9,7 +10,7 @@ import { memoize } from '../../src/base/memoize.ts'
 import type { StoreView } from './object-store.ts'
 import { nameOf } from './stack-objects.ts'
 
-/** Services that name each other or share sticky volumes, directly or through others. */
+/** Services that name each other, as a sidecar does its owner, or share sticky volumes, directly or through others. */
 export interface ServiceGroup {
   readonly services: readonly Service[]
   /** The names of their sticky volumes. */
@@ -67,7 +68,10 @@ function linksOf(service: Service) {
 }
 
 function namedBy({ spec }: Service): readonly string[] {
-  return besideOf(spec?.annotations).map(name => `${stackOf(spec?.annotations)}_${name}`)
+  return [
+    ...besideOf(spec?.annotations).map(name => `${stackOf(spec?.annotations)}_${name}`),
+    ...ownersOf(spec?.task, spec?.annotations).map(({ fullName }) => fullName),
+  ]
 }
 
 /** The members that are to have tasks. */
@@ -99,6 +103,25 @@ export function nodeOfGroup(view: StoreView, group: ServiceGroup, placed: readon
 }
 
 /**
+ * The node on which a member's task belongs. For a sidecar that is its owner's, which data may keep away from the
+ * group.
+ * @param placed see nodeOfGroup()
+ */
+export function nodeOfMember(
+  view: StoreView,
+  group: ServiceGroup,
+  task: Task,
+  placed: readonly Task[] = [],
+): string | undefined {
+  const nodeId = nodeOfGroup(view, group, placed)
+  const ofOwners = ownersOf(task.spec, task.serviceAnnotations)
+    .flatMap(({ fullName }) => placedTasksOf(view, view.findByName('service', fullName)?.id, placed))
+    .flatMap(owner => view.get('node', owner.nodeId) ?? [])
+    .filter(isOpen)
+  return ofOwners.some(({ id }) => id === nodeId) ? nodeId : (ofOwners[0]?.id ?? nodeId)
+}
+
+/**
  * Those of the nodes that take new tasks and meet all members' constraints. Constraints that no node meets are left
  * out.
  */
@@ -113,7 +136,8 @@ function isOpen({ spec, status }: Node): boolean {
   return status?.state !== 'down' && (spec?.availability ?? 'active') === 'active'
 }
 
-function placedTasksOf(view: StoreView, serviceId: string, placed: readonly Task[]): readonly Task[] {
+function placedTasksOf(view: StoreView, serviceId: string | undefined, placed: readonly Task[]): readonly Task[] {
+  if (serviceId === undefined) return []
   const stored = view.tasksOfService(serviceId).filter(task => occupiesNode(task) && isTaskDesired(task))
   return [...stored, ...placed.filter(task => task.serviceId === serviceId)]
 }

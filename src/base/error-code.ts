@@ -391,6 +391,8 @@ export type ErrorCode =
   | 'overlay-encryption-unsupported'
   | 'overlay-keys-missing'
   | 'overlay-network'
+  | 'owner-not-ready'
+  | 'owner-stopped'
   | 'page-not-found'
   | 'parent-in-use'
   | 'path-outside'

@@ -4,7 +4,7 @@ import type { OverlayTable } from '../../src/api/engine/overlay.ts'
 import { Channel } from '../../src/base/async/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { hasHealthCheck } from '../../agent/engine/container/run/health.ts'
-import type { CreateContainerRequest, Engine } from '../../agent/engine/engine.ts'
+import type { ContainerListOptions, CreateContainerRequest, Engine } from '../../agent/engine/engine.ts'
 
 export interface FakeContainer {
   readonly id: string
@@ -101,11 +101,19 @@ export class FakeEngine {
         this.calls.push(`remove ${ref} ${JSON.stringify(options)}`)
         for (const [name, each] of this.byName) if (each.id === ref) this.byName.delete(name)
       },
+      list: async ({ filters }: ContainerListOptions) =>
+        [...this.byName.values()].flatMap(({ id, status, request }) => {
+          const labels = Object.entries(request.config.Labels ?? {}).map(pair => pair.join('='))
+          return status === 'running' && (filters?.['label'] ?? []).every(each => labels.includes(each))
+            ? { Id: id }
+            : []
+        }),
       inspect: async (ref: string): Promise<ContainerInspectResponse> => {
         const { id, request, status, exitCode, error, health } = this.container(ref)
         return {
           Id: id,
           Config: request.config,
+          HostConfig: request.hostConfig,
           NetworkSettings: { Ports: this.ports },
           State: {
             Status: status,

@@ -26,6 +26,9 @@ export const AWAITING_RESTART = 'Waiting for the daemon to restart'
 /** The cause in the error of a task that was stopped because it failed its health check. */
 export const UNHEALTHY = 'dockerexec: unhealthy container'
 
+/** The status message of a sidecar's task that its node has shut down, and that is to be replaced. */
+export const OWNER_STOPPED = 'the container whose namespace it shared has stopped'
+
 export function nonZeroExit(exitCode: number, cause: string): string {
   return `task: non-zero exit (${exitCode})${cause === '' ? '' : `: ${cause}`}`
 }

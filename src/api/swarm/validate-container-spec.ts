@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/errors.ts'
+import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from './stack.ts'
 import { expandTemplate, sampleContext, type TemplateContext } from './template.ts'
 import { invalidSpec } from './validate-annotations.ts'
 import { validateClusterMount } from './validate-cluster-volume.ts'
@@ -31,7 +32,10 @@ export function validateContainerSpec(container: ContainerSpec | undefined, serv
   validateTemplates(container, service)
   validateReferences('secret', container.secrets)
   validateReferences('config', container.configs)
-  validateHostSettings(container.host)
+  validateHostSettings(
+    container.host,
+    [COMPOSE_SERVICE_LABEL, STACK_LABEL].every(label => service.labels?.[label]),
+  )
 }
 
 function validateImage(image: string): void {

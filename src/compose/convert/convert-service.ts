@@ -1,6 +1,7 @@
 import type { HealthConfig } from '../../api/engine/engine-json.ts'
 import { withTag } from '../../api/engine/image-reference.ts'
 import type { ContainerSpec, EndpointSpec, Privileges, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { ownerIn } from '../../api/swarm/host/sidecars.ts'
 import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
 import { DEPENDS_ON_LABEL } from '../../api/swarm/labels/depends-on.ts'
 import { orReason } from '../../api/swarm/labels/label-values.ts'
@@ -58,7 +59,7 @@ export function convertService(scope: Scope, name: string, service: ServiceModel
       Placement: convertPlacement(service, scope.isShoal),
       LogDriver: logging === undefined ? undefined : { Name: logging.driver, Options: logging.options },
       Networks: hasNetworkMode(scope, service)
-        ? [{ Target: service.network_mode }]
+        ? [{ Target: ownerIn(service.network_mode) === undefined ? service.network_mode : 'none' }]
         : convertAttachments(scope, name, service, aliasesOf(scope, name, service)),
       ForceUpdate: 0,
     },

@@ -150,7 +150,7 @@ const SERVICE_KEYS: readonly Group[] = [
     '`host` needs `shoal swarm update --allow host-namespaces`',
   ],
   ['shoal', 'security_opt', 'systempaths needs `shoal swarm update --allow system-paths`'],
-  ['shoal', 'network_mode', 'host, none or bridge; service:x is refused, because its tasks can be on other nodes'],
+  ['shoal', 'network_mode', 'host, none or bridge; service:x only with `shoal up`'],
   [
     'shoal',
     'gpus gpus[].capabilities gpus[].count gpus[].device_ids gpus[].driver gpus[].options',

@@ -258,7 +258,7 @@ test('a host path gets a warning if the constraints of its service may allow sev
 
 test('a fault in an anchor is reported once', async () => {
   const said = await refusal(`
-    x-common: &common {image: x, network_mode: 'service:c'}
+    x-common: &common {image: x, network_mode: 'container:c'}
     services: {a: *common, b: *common, c: {image: x}}`)
   assert.match(said, /^compose.yaml:2:\d+: services.a.network_mode: [^\n]*$/)
 })
@@ -317,7 +317,7 @@ test('links that lead out of a folder, and scripts with CRLF, get a warning', as
 test('all problems come in one message', async () => {
   const said = await refusal(`
     services:
-      a: {image: x, network_mode: 'service:b', volumes_from: ['container:z'], volumes: ['./a.conf:/a.conf']}
+      a: {image: x, network_mode: 'container:b', volumes_from: ['container:z'], volumes: ['./a.conf:/a.conf']}
       b: {image: x, environment: {PASSWORD: 'secret://db'}, cpus: 1, deploy: {resources: {limits: {cpus: '2'}}}}
       c: {command: x}
     volumes: {v: {driver_opts: {type: none, o: bind, device: ./v}}}`)

@@ -8,6 +8,7 @@ import { withAlias } from './adapt-networks.ts'
 import { reporterAt } from './reporter.ts'
 import { mapServices } from './map-services.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
+import { hasSidecars } from './shared-namespaces.ts'
 import { allDonorsOf, isDonor, splitVolumesFrom, withInheritedMounts, type VolumesFrom } from './volumes-from.ts'
 
 const DISPOSABLE = /(^|\/)((node_modules|vendor|\.?venv|\.next|\.nuxt|\.?cache|tmp|run)(\/|$)|(dist|build|target)\/?$)/
@@ -115,7 +116,8 @@ export function withComposeDefaults(model: StackModel, mayChange: (name: string)
     const isJob = isAwaited(name, 'service_completed_successfully')
     const reachable = withHostnameAlias(withHttpPort(withLiteralBraces(given)), name)
     const hasDependents = !isJob && isAwaited(name, 'service_started', 'service_healthy')
-    const service = mayOverlap(given, hasDependents) && !isJob ? withStartFirst(reachable) : reachable
+    const service =
+      mayOverlap(given, hasDependents) && !isJob && !hasSidecars(model, name) ? withStartFirst(reachable) : reachable
     if (!mayChange(name)) return service
     const labels = { ...service.deploy?.labels, [COMPOSE_SERVICE_LABEL]: name }
     const labelled = { ...service, deploy: { ...service.deploy, labels } }

@@ -2,16 +2,19 @@ import { isAbsolute } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { convertService } from '../convert/convert-service.ts'
 import { findKeys } from '../convert/find-keys.ts'
+import { HTTP_KEY } from '../http-labels.ts'
 import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { reporterAt, type Reporter } from './reporter.ts'
 import { keepsImageVolumes } from './adapt-services.ts'
 import { isWithin } from './local-tree.ts'
+import { sharedNamespacesOf } from './shared-namespaces.ts'
 import { isGlobal } from './ties.ts'
 import { donorsOf } from './volumes-from.ts'
 
-const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
+/** Keys that belong to a network namespace, so that Docker refuses them for a container that joins another's. */
+const NETWORK_KEYS = ['ports', 'expose', 'networks', 'hostname', 'dns', 'extra_hosts', HTTP_KEY] as const
 /** Ports of databases and debuggers, which development files often publish with a default password or none. */
 const PRIVATE_PORTS = new Set([1433, 3306, 5432, 5672, 6379, 9200, 11211, 27017, 2345, 5005, 9229])
 
@@ -25,7 +28,7 @@ export interface ClusterFacts {
 export function checkPortability(model: StackModel, root: string, cluster: ClusterFacts, faults: Faults): void {
   for (const [name, service] of Object.entries(model.services)) {
     const reporter = reporterAt(model, faults, ['services', name])
-    checkNamespaces(service, reporter)
+    checkSidecar(model, service, reporter)
     for (const donor of donorsOf(service)) checkSharing(model, service, donor, 'volumes_from', reporter)
     checkSecretReferences(service, reporter)
     if (cluster.localNode === undefined) checkPorts(service, reporter)
@@ -59,12 +62,12 @@ function asBuilt(name: string, service: ServiceModel): ServiceModel {
   return { image: name, ...service, ...((service.ports ?? []).length === 0 && { ports: [{ target: 80 }] }) }
 }
 
-function checkNamespaces(service: ServiceModel, reporter: Reporter): void {
-  for (const key of NAMESPACES) {
-    const [, other] = /^(?:service|container):(.*)$/.exec(service[key] ?? '') ?? []
-    const remedy = key === 'network_mode' ? `remove it, and connect to "${other}" in place of localhost` : 'remove it'
-    if (other !== undefined)
-      reporter.fault([key], `two services can be on different nodes: ${remedy}, or run both programs in one container`)
+function checkSidecar(model: StackModel, service: ServiceModel, reporter: Reporter): void {
+  for (const { key, owner } of sharedNamespacesOf(service)) {
+    checkSharing(model, service, owner, key, reporter)
+    for (const own of key === 'network_mode' ? NETWORK_KEYS : [])
+      if (Object.keys(service[own] ?? {}).length > 0)
+        reporter.fault([own], `the service has the network of ${owner}, so this belongs to ${owner}`)
   }
 }
 

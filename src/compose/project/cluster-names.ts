@@ -4,6 +4,7 @@ import type { ServiceModel } from '../model-service.ts'
 import type { KeyPath, NetworkModel, StackModel } from '../model.ts'
 import { withAlias } from './adapt-networks.ts'
 import { nameForPath } from './names.ts'
+import { mapNamespaceModes } from './shared-namespaces.ts'
 
 const LABEL_LENGTH_MAX = 63
 const VALID_LABEL = /^[\w-]*[a-zA-Z0-9]$/
@@ -53,7 +54,7 @@ function withRenamedReferences(service: ServiceModel, keyOf: (name: string) => s
     ([key, value]) => [key, value.replace(/(?<=^service:).*/, keyOf)] as const,
   )
   return {
-    ...service,
+    ...mapNamespaceModes(service, mode => mode.replace(/(?<=^service:).*/, keyOf)),
     ...(dependencies && {
       depends_on: Object.fromEntries(Object.entries(dependencies).map(([name, each]) => [keyOf(name), each])),
     }),

@@ -2,6 +2,7 @@ import type { Faults } from '../load/faults.ts'
 import type { KeyPath, StackModel } from '../model.ts'
 import { mapServices } from './map-services.ts'
 import { reporterAt } from './reporter.ts'
+import { mapNamespaceModes } from './shared-namespaces.ts'
 
 /**
  * Turns each `container:NAME` into the service that has this `container_name`. Containers in a cluster are named after
@@ -24,10 +25,13 @@ export function withContainersAsServices(model: StackModel, faults: Faults): Sta
     const from = service.volumes_from?.map((entry, at) =>
       entry.replace(/^container:([^:]*)/, (_, container: string) => serviceOf(container, ['volumes_from', at])),
     )
+    const joined = mapNamespaceModes(service, (mode, key) =>
+      mode.replace(/^container:(.*)/, (_, container: string) => `service:${serviceOf(container, [key])}`),
+    )
     if (awaited.length === 0) return service
     const started = awaited.map(other => [other, { condition: 'service_started' }] as const)
     return {
-      ...service,
+      ...joined,
       ...(from && { volumes_from: from }),
       depends_on: { ...Object.fromEntries(started), ...service.depends_on },
     }

@@ -130,3 +130,23 @@ test('volumes_from needs a single container to take the volumes from', async () 
   await assert.rejects(adapt({ app: { scale: 2 }, web: { volumes_from: ['app'] } }), /app has to run one container/)
   await assert.rejects(adapt({ web: { volumes_from: ['container:other'] } }), /no service has the container_name other/)
 })
+
+test('a sidecar names its owner as the cluster does, and the owner is updated stop-first', async () => {
+  const project = await adapt({
+    'my.vpn': { container_name: 'gluetun', ports: ['8080:8080'] },
+    client: { network_mode: 'container:gluetun', pid: 'service:my.vpn' },
+  })
+  const [[owner = '', vpn] = [], [, client] = []] = Object.entries(project.model.services)
+  assert.deepEqual([client?.network_mode, client?.pid], [`service:${owner}`, `service:${owner}`])
+  assert.equal(vpn?.deploy?.update_config?.order, undefined)
+  assert.deepEqual(project.groups, [
+    'On one node: client, my.vpn, which share the network of my.vpn, the processes of my.vpn',
+  ])
+})
+
+test("what belongs to the owner's network is refused on a sidecar, and so is an owner with replicas", async () => {
+  const client = { network_mode: 'service:vpn' }
+  for (const own of [{ ports: ['80:80'] }, { hostname: 'a' }, { dns: ['1.1.1.1'] }, { networks: ['default'] }])
+    await assert.rejects(adapt({ vpn: {}, client: { ...client, ...own } }), /this belongs to vpn/)
+  await assert.rejects(adapt({ vpn: { scale: 2 }, client }), /vpn has to run one container/)
+})

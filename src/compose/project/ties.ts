@@ -3,6 +3,7 @@ import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts
 import type { ServiceModel } from '../model-service.ts'
 import type { KeyPath, StackModel } from '../model.ts'
 import { isSingleReplica } from './adapt-services.ts'
+import { sharedNamespacesOf } from './shared-namespaces.ts'
 import { donorsOf } from './volumes-from.ts'
 
 /** Devices that the kernel of every node provides. */
@@ -118,7 +119,13 @@ export function tiesOf(model: StackModel): readonly Tie[] {
   const byDonor = names.flatMap(name =>
     donorsOf(model.services[name] ?? {}).map(donor => ({ services: [name, donor], reason: `the volumes of ${donor}` })),
   )
-  return [...byPath, ...bySocket, ...byDonor, ...byVolume].filter(({ services }) => services.length > 1)
+  const byOwner = names.flatMap(name =>
+    sharedNamespacesOf(model.services[name] ?? {}).map(({ owner, text }) => ({
+      services: [name, owner],
+      reason: text,
+    })),
+  )
+  return [...byPath, ...bySocket, ...byDonor, ...byOwner, ...byVolume].filter(({ services }) => services.length > 1)
 }
 
 export function groupsOf(ties: readonly Tie[]): readonly Group[] {

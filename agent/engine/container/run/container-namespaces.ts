@@ -29,7 +29,7 @@ export class ContainerNamespaces {
   /** Connects a starting container to its networks. */
   async attach(container: Container): Promise<ContainerSandbox> {
     const { networks, roots } = this.#options
-    const owner = this.#networkOwner(container)
+    const owner = networkOwner(this.#options.table, container)
     if (owner !== container) return this.#joinNetworkOf(container, owner)
     const mapped = roots.mapped(container.record)
     return networks.attach(
@@ -44,7 +44,7 @@ export class ContainerNamespaces {
    */
   named(container: Container): ContainerConfig {
     const { config } = container.record
-    const owner = this.#networkOwner(container)
+    const owner = networkOwner(this.#options.table, container)
     if (owner === container) return config
     const { Hostname = '', Domainname = '' } = owner.record.config
     return { ...config, Hostname, Domainname }
@@ -89,25 +89,25 @@ export class ContainerNamespaces {
     )
     return { ...sandbox, endpoints: {} }
   }
+}
 
-  /** The container that owns the network namespace, found by following `container:` modes. */
-  #networkOwner(container: Container): Container {
-    let owner = container
-    const visited = new Set<Container>()
-    for (;;) {
-      visited.add(owner)
-      const mode = owner.record.hostConfig.NetworkMode ?? ''
-      if (!mode.startsWith('container:')) return owner
-      owner = this.#options.table.get(mode.slice('container:'.length))
-      if (visited.has(owner)) throw new ShoalError('invalid-argument', 'invalid-config', 'cannot join own network')
-      if (!isUp(owner.state))
-        throw new ShoalError(
-          'conflict',
-          'not-running',
-          `cannot join network namespace of a non running container: container ${owner.record.name} is ` +
-            `${owner.state.status}`,
-        )
-    }
+/** The container that owns the network namespace, found by following `container:` modes. */
+export function networkOwner(table: ContainerTable, container: Container): Container {
+  let owner = container
+  const visited = new Set<Container>()
+  for (;;) {
+    visited.add(owner)
+    const mode = owner.record.hostConfig.NetworkMode ?? ''
+    if (!mode.startsWith('container:')) return owner
+    owner = table.get(mode.slice('container:'.length))
+    if (visited.has(owner)) throw new ShoalError('invalid-argument', 'invalid-config', 'cannot join own network')
+    if (!isUp(owner.state))
+      throw new ShoalError(
+        'conflict',
+        'not-running',
+        `cannot join network namespace of a non running container: container ${owner.record.name} is ` +
+          `${owner.state.status}`,
+      )
   }
 }
 

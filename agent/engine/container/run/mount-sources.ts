@@ -1,4 +1,4 @@
-import { mkdirSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ErrorCode } from '../../../../src/base/error-code.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
@@ -15,6 +15,7 @@ import { ociMount, type SourceFacts } from '../create/container-mounts.ts'
 import { isUp, type ContainerMount, type ContainerRecord } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
 import type { Container } from '../record/container.ts'
+import { networkOwner } from './container-namespaces.ts'
 import type { ContainerRoots } from './container-roots.ts'
 import { HostMounts } from './host-mounts.ts'
 
@@ -142,10 +143,18 @@ export class MountSources {
         return {
           destination: `/etc/${name}`,
           type: 'bind',
-          source: view(join(directory, name)),
+          source: view(this.#fileOfNetworkOwner(container, name) ?? join(directory, name)),
           options: ['rbind', ...access, 'rprivate'],
         }
       })
+  }
+
+  /** As in Docker, containers in one network namespace share these files: a VPN client puts its name server there. */
+  #fileOfNetworkOwner(container: Container, name: string): string | undefined {
+    const { table } = this.#options
+    const owner = networkOwner(table, container)
+    const path = join(table.directory(owner.id), name)
+    return owner !== container && existsSync(path) ? path : undefined
   }
 }
 

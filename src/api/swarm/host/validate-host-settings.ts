@@ -1,6 +1,7 @@
 import { parseIp } from '../../../base/ip-address.ts'
 import type { ContainerHook, HostSettings } from '../../generated/specs.ts'
 import { invalidSpec } from '../validate-annotations.ts'
+import { ownerIn } from './sidecars.ts'
 
 const MODES = [
   ['networkMode', 'network_mode', ['host', 'none', 'bridge']],
@@ -10,14 +11,17 @@ const MODES = [
   ['usernsMode', 'userns_mode', ['host']],
   ['cgroupnsMode', 'cgroup', ['host', 'private']],
 ] as const
+const SHARED: readonly string[] = ['network_mode', 'pid', 'ipc']
 
 /**
  * Refuses settings that every node would reject, task after task.
+ * @param mayBeSidecar whether `service:NAME` is allowed as the network, PID and IPC mode
  * @throws ShoalError `invalid-spec`
  */
-export function validateHostSettings(settings: HostSettings | undefined): void {
+export function validateHostSettings(settings: HostSettings | undefined, mayBeSidecar = false): void {
   if (settings === undefined) return
-  for (const [field, name, words] of MODES) validateMode(name, settings[field], words)
+  for (const [field, name, words] of MODES)
+    if (!mayBeSidecar || !SHARED.includes(name) || !ownerIn(settings[field])) validateMode(name, settings[field], words)
   for (const { pathOnHost, cgroupPermissions } of settings.devices) {
     if (!pathOnHost.startsWith('/'))
       throw invalidSpec(`ContainerSpec: the device "${pathOnHost}" is no absolute path, like /dev/ttyUSB0`)
@@ -46,7 +50,7 @@ function validateMode(name: string, mode: string, words: readonly string[]): voi
   if (/^(service|container):/.test(mode))
     throw invalidSpec(
       `ContainerSpec: ${name} "${mode}" is not possible: tasks of two services can be on different nodes; ` +
-        'put both programs into one container, or let them talk over a network or a volume',
+        '`shoal up` keeps them on one for network_mode, pid and ipc',
     )
   throw invalidSpec(`ContainerSpec: ${name} "${mode}" is not known; it can be ${words.join(', ')}`)
 }

@@ -7,6 +7,7 @@ import { networksOf, replicasOf } from '../../../api/swarm/defaults.ts'
 import { flagLabel, orReason } from '../../../api/swarm/labels/label-values.ts'
 import { nameInStack, STACK_LABEL, THROWAWAY_LABEL } from '../../../api/swarm/stack.ts'
 import { withoutLabels } from '../../../api/swarm/labels/trial.ts'
+import { ownersOf } from '../../../api/swarm/host/sidecars.ts'
 import { isSystemPath } from '../../../api/swarm/volume/data-mounts.ts'
 import { plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { CHECK_LABEL, TEST_LABEL } from '../model.ts'
@@ -91,6 +92,7 @@ function whySkipped(copy: StackCopy, spec: ServiceSpec): string | undefined {
   if (labels['swarm.cronjob.schedule'] !== undefined) return 'runs on a schedule'
   if ((spec.global ?? spec.globalJob) !== undefined) return 'is global'
   if (outside !== undefined) return `mounts ${outside.source || outside.target}`
+  if (ownersOf(spec.task, spec.annotations).length > 0) return "shares another service's namespace"
   if (foreign !== undefined) return `uses the network ${foreign.target}`
   const reachesHost =
     host !== undefined && (host.privileged || host.devices.length > 0 || [host.pidMode, host.ipcMode].includes('host'))
