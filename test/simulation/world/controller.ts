@@ -2,6 +2,7 @@ import type { Controller, Observation, TaskClients, TaskLogEntry } from '../../.
 import { taskExit } from '../../../agent/exec/task-exit.ts'
 import type { NextImages, Task } from '../../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../../src/api/swarm/labels/update-labels.ts'
+import { isPredefinedNetwork } from '../../../src/api/swarm/predefined-networks.ts'
 import { UNHEALTHY } from '../../../src/api/swarm/status-messages.ts'
 import { abortable } from '../../../src/base/async/abort.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -46,7 +47,7 @@ export class SimController implements Controller {
     const missing = [
       ...secrets.map(({ secretId }) => secretId),
       ...configs.map(({ configId }) => configId),
-      ...this.#task.networks.map(({ networkId }) => networkId),
+      ...this.#task.networks.map(({ networkId }) => networkId).filter(id => !isPredefinedNetwork(id)),
     ].find(id => !executor.dependencies.has(id) && !executor.dependencies.has(`${id}.${this.#task.id}`))
     if (missing !== undefined) throw new ShoalError('unavailable', 'dependency-missing', `${missing} has not arrived`)
     await this.#pass(PULL_MS_MAX, signal)

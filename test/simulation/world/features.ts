@@ -8,6 +8,7 @@ import { DISASTERS } from './disasters/feature.ts'
 import { FAULTS } from './faults/feature.ts'
 import type { WorldFeature } from './feature.ts'
 import { FOLLOW } from './follow/feature.ts'
+import { GROUPS } from './groups/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/feature.ts'
 import { MISTAKEN } from './mistakes/feature.ts'
 import { NETWORKS, ROUTES } from './networks/feature.ts'
@@ -55,6 +56,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   COMPOSE,
   RELEASES,
   STARTS,
+  GROUPS,
   DISASTERS,
   DEPLOYERS,
   PREVIEWS,

@@ -16,6 +16,7 @@ import {
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
+import { isAwayFromGroup } from '../groups/group-observer.ts'
 import {
   alwaysRestarts,
   describeTasks,
@@ -115,6 +116,7 @@ export class StopObserver implements Observer {
       '`max_failure_ratio: 1` lets an update stop every task': rolloutOf(service).maxFailureRatio >= 1,
       'resuming it stops a global service that no node suits': isResumed && task.slot === 0 && successors.length === 0,
       'Moving a volume pauses its service': task.volumes?.ids.some(id => view.get('volume', id)?.move !== undefined),
+      'A task stops to follow its group': isAwayFromGroup(view, task),
       'draining a cluster volume stops its tasks': task.clusterVolumes?.mounts.some(each =>
         isVolumeGone(each.volumeId),
       ),
