@@ -338,7 +338,7 @@ export interface NetworkService {
   readonly names: readonly string[]
   /** IPs of its ready endpoints */
   readonly backends: readonly string[]
-  /** ingress network: ports published in ingress mode, and UDP ports in host mode with the same target port. During an update the target ports are those of the backends, which may be the old ones. */
+  /** ingress network: ingress-mode ports with the backends' target ports, and host-mode UDP ports with one of these */
   readonly ports: readonly PortConfig[]
   readonly virtualIp6?: string
   readonly backends6: readonly string[]
