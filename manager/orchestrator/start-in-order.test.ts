@@ -121,6 +121,26 @@ test('an update waits for the next run of a job that it depends on, while the ol
   assert.equal(world.service('web').updateStatus?.state, 'completed')
 })
 
+test('a migration does not start on a database that the same deployment replaces', async () => {
+  const drafts = [service('db'), job('migrate', 'db:healthy'), service('web', {}, 'migrate:completed')]
+  const world = await TaskWorld.create([nodeDraft('n1'), ...drafts])
+  await world.run()
+  await world.fail(running(world, 'migrate'), 'complete')
+  await world.advance(20_000)
+  await world.updateService(withImage('b'), 'db')
+  await world.updateService(withImage('b'), 'migrate')
+  await world.settle()
+  const waits = (): readonly (string | undefined)[] =>
+    tasksOf(world, 'migrate').flatMap(task => (task.spec?.container?.image === 'b' ? [task.waitsFor] : []))
+  assert.equal(running(world, 'db')?.desiredState, 'running')
+  assert.deepEqual(waits(), ['db to be healthy after its update'])
+  await world.advance(10_000)
+  assert.deepEqual(
+    ['db', 'migrate'].map(id => running(world, id)?.spec?.container?.image),
+    ['b', 'b'],
+  )
+})
+
 test('an update replaces tasks that never started at once, and the new ones wait in turn', async () => {
   const world = await TaskWorld.create([
     nodeDraft('n1'),

@@ -6,13 +6,14 @@ import {
   isAtLeast,
   isInitializing,
   isJobMode,
+  isStarted,
   isTaskDesired,
   serviceMode,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { rolloutOf } from '../store/rollout.ts'
-import { hasGivenUp, isMeantToEnd, isMet, whenCompleted, type DependencyContext } from './condition.ts'
+import { hasGivenUp, isMeantToEnd, isMet, isMigration, whenCompleted, type DependencyContext } from './condition.ts'
 import { dependenciesOf, findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
 
 /**
@@ -243,7 +244,10 @@ function transitiveJobs(view: StoreView, dependencies: readonly FoundDependency[
 function whatIsMissing(service: Service, dependency: FoundDependency, context: DependencyContext): string | undefined {
   const { target, condition, fullName, isOptional } = dependency
   if (target === undefined) return isOptional ? undefined : `${fullName} (there is no such service yet)`
-  if (isMet(condition, target, context)) return undefined
+  if (isMet(condition, target, context))
+    return wouldCutShort(service, dependency, context)
+      ? `${fullName} ${WAIT_VERBS[condition]} after its update`
+      : undefined
   const hasFailed = hasGivenUp(target, context.view)
   const isEmpty = serviceMode(target) === 'replicated' && replicasOf(target.spec) === 0
   if (isOptional && (hasFailed || isEmpty)) return undefined
@@ -253,4 +257,17 @@ function whatIsMissing(service: Service, dependency: FoundDependency, context: D
   if (condition === 'completed' && !isMeantToEnd(target))
     return `${what} (it is restarted whenever it ends: set its restart condition to on-failure)`
   return hasFailed ? `${what} (it has failed)` : what
+}
+
+/** Whether the service is a migration, and a running update is yet to stop tasks of this dependency. */
+function wouldCutShort(service: Service, { target, condition }: FoundDependency, context: DependencyContext): boolean {
+  const { view, isCurrent } = context
+  if (target === undefined || condition === 'completed' || !isMeantToEnd(service)) return false
+  if (rolloutOf(target).state !== 'running' || target.updateStatus?.state.endsWith('paused') === true) return false
+  const isOutgoing = (task: Task): boolean => isStarted(task) && !isCurrent(target, task)
+  return (
+    view.tasksOfService(target.id).some(isOutgoing) &&
+    isMigration(view, service) &&
+    findDependencyPath(view, target, service) === undefined
+  )
 }
