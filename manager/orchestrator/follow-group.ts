@@ -6,7 +6,7 @@ import { isInitializing, isJobMode, occupiesNode, serviceMode, stateOf } from '.
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { concernsTasks } from '../store/node-status.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
-import { nodeOfMember, serviceGroupOfVolume, serviceGroups } from '../store/service-groups.ts'
+import { nodeOfMember, serviceGroupOfVolume, serviceGroups } from '../store/groups/service-groups.ts'
 import { isNodeLost, isNodeOpen } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 

@@ -5,7 +5,7 @@ import { isInitializing, isTaskDesired, isTaskLive, stateOf } from '../../src/ap
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import { migrationsUsing } from '../start-order/condition.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { serviceGroups } from '../store/service-groups.ts'
+import { serviceGroups } from '../store/groups/service-groups.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
 import { isNodeDead } from './node-fitness.ts'
 

@@ -1,9 +1,15 @@
 /** Keeps the tasks of a service group on one node. */
 import type { Task } from '../../src/api/generated/objects.ts'
 import { originOf } from '../../src/api/swarm/one-off.ts'
-import { activeMembers, nodeOfMember, openNodesFor, serviceGroups, type ServiceGroup } from '../store/service-groups.ts'
+import {
+  activeMembers,
+  nodeOfMember,
+  openNodesFor,
+  serviceGroups,
+  type ServiceGroup,
+} from '../store/groups/service-groups.ts'
 import { nameOf } from '../store/stack-objects.ts'
-import { prospectiveTaskOfSlot } from '../store/volume-group.ts'
+import { prospectiveTaskOfSlot } from '../store/groups/volume-group.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
 import { onNodes, type Filter, type Surroundings } from './filter.ts'
 import { createFilters } from './filters.ts'

@@ -5,7 +5,7 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import type { Node, Service } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { tiedServices } from '../store/service-groups.ts'
+import { tiedServices } from '../store/groups/service-groups.ts'
 
 export interface TiedServices {
   /** The names of the sticky volumes of all services in the group. */

@@ -14,7 +14,7 @@ import { planPlacements } from '../scheduler/plan-placements.ts'
 import { isMigration } from '../start-order/condition.ts'
 import { findObject } from '../store/find-object.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { serviceGroups } from '../store/service-groups.ts'
+import { serviceGroups } from '../store/groups/service-groups.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 

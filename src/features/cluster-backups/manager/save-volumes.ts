@@ -1,6 +1,6 @@
 /** Has the nodes save volumes, by the same jobs as `shoal volume backup`. */
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
-import { groupsOf, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
+import { groupsOf, type VolumeGroup } from '../../../../manager/store/groups/volume-group.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { SavedVolume } from '../../../api/generated/cluster-backups.ts'
 import type { BackupJob, Volume } from '../../../api/generated/objects.ts'

@@ -16,7 +16,7 @@ import {
   prospectiveTasksOf,
   sameNameVolumeOn,
   type VolumeGroup,
-} from '../../../../manager/store/volume-group.ts'
+} from '../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Scheduler filters for capacity. Ignored when placing a standby copy: capacity may be free by the time of a failover.

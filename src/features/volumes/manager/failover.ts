@@ -9,7 +9,12 @@ import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import type { TargetSelector } from './choose-target.ts'
 import { beginEpoch } from './transfers.ts'
-import { groupOf, liveTasksOf, sameNameVolumeOn, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
+import {
+  groupOf,
+  liveTasksOf,
+  sameNameVolumeOn,
+  type VolumeGroup,
+} from '../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Extra wait after a lease expires. Covers the watchdog's polling interval, and the time between checking the last

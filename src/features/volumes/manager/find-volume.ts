@@ -6,7 +6,7 @@ import { areVolumesSupported, newVolume } from '../../../../manager/store/volume
 import type { Node, Volume } from '../../../api/generated/objects.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { isOrphanedSecondary } from '../../../../manager/store/volume-group.ts'
+import { isOrphanedSecondary } from '../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Finds a volume's record, and creates one for a local volume that so far appears only in a node's inventory.

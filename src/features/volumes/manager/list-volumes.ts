@@ -22,7 +22,7 @@ import {
 } from '../../../api/swarm/volume/volume-state.ts'
 import { FOLLOW_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import type { NodeInventories } from './node-inventories.ts'
-import { prospectiveTasksOf, unboundTaskOn } from '../../../../manager/store/volume-group.ts'
+import { prospectiveTasksOf, unboundTaskOn } from '../../../../manager/store/groups/volume-group.ts'
 
 interface ListContext {
   readonly nowMs: number

@@ -19,7 +19,7 @@ import {
   sameNameVolumeOn,
   unboundTaskOn,
   type VolumeGroup,
-} from '../../../../manager/store/volume-group.ts'
+} from '../../../../manager/store/groups/volume-group.ts'
 
 export interface VolumeRequestContext extends NewTransferDeps {
   readonly inventories: VolumeInventories

@@ -14,7 +14,7 @@ import { isNamedBy } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { isClosedToTasks, requiredCheckpointMs } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { sameNameVolumeOn, volumesOfNode } from '../../../../manager/store/volume-group.ts'
+import { sameNameVolumeOn, volumesOfNode } from '../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Lets a task use its volumes on its node. Every start passes here, so a node that has missed a move cannot start a

@@ -20,7 +20,7 @@ import {
   volumeName,
 } from '../../../api/swarm/volume/volume-labels.ts'
 import { stickyMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
-import { liveTasksOf, prospectiveTaskOfSlot, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
+import { liveTasksOf, prospectiveTaskOfSlot, type VolumeGroup } from '../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Applies label changes to tasks already on the node: binds a task whose volumes became sticky, and releases a task

@@ -10,7 +10,7 @@ import { isRestarting } from '../../../api/swarm/volume/volume-state.ts'
 import { copiesOfWholeGroup } from './failover.ts'
 import { isUnavailable } from './needed-data.ts'
 import { beginMove, failCopy, failMove, newTransfer, retryAtMs } from './transfers.ts'
-import { liveTasksOf, prospectiveTasksOf, type VolumeGroup } from '../../../../manager/store/volume-group.ts'
+import { liveTasksOf, prospectiveTasksOf, type VolumeGroup } from '../../../../manager/store/groups/volume-group.ts'
 import type { VolumeReconcilePlan } from './volume-plan.ts'
 
 /** Maximum time that a move may keep tasks stopped. The service is down during the final sync, which might hang. */

@@ -7,7 +7,7 @@ import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { isOrphanedSecondary, sameNameVolumeOn } from '../../../../manager/store/volume-group.ts'
+import { isOrphanedSecondary, sameNameVolumeOn } from '../../../../manager/store/groups/volume-group.ts'
 
 // State transitions of moves and copies, each on one volume record. All volumes of a transfer change in one
 // transaction.

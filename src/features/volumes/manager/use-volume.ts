@@ -10,7 +10,7 @@ import { giveUpNode, whyMayStillBeWritten } from './failover.ts'
 import { findNode } from './find-volume.ts'
 import type { VolumeRequestContext } from './move-volume.ts'
 import { beginEpoch } from './transfers.ts'
-import { liveTasksOf } from '../../../../manager/store/volume-group.ts'
+import { liveTasksOf } from '../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Implements `volume use`: makes the chosen data the primary volume of its name. Nodes set the replaced data aside.

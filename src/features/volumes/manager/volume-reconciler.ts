@@ -22,7 +22,7 @@ import {
   volumesOfNode,
   type VolumeGroup,
   groupOf,
-} from '../../../../manager/store/volume-group.ts'
+} from '../../../../manager/store/groups/volume-group.ts'
 import { VolumeReconcilePlan } from './volume-plan.ts'
 
 interface VolumeReconcilerOptions {

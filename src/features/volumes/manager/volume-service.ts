@@ -34,7 +34,7 @@ import { NodeInventories } from './node-inventories.ts'
 import { acquireVolumes, applyDiskReport, renewLeases, tasksBeside } from './node-requests.ts'
 import { findTransfer, applyTransferReport } from './transfers.ts'
 import { switchVolumeData } from './use-volume.ts'
-import { prospectiveTasksOf, involvedNodeIds } from '../../../../manager/store/volume-group.ts'
+import { prospectiveTasksOf, involvedNodeIds } from '../../../../manager/store/groups/volume-group.ts'
 import { VolumeReconciler } from './volume-reconciler.ts'
 
 export interface VolumeServiceDeps {

@@ -79,7 +79,9 @@ export const GROUPS: WorldFeature = {
       name: 'group-volumes-part',
       what: 'a drain moves each volume of a group by itself',
       invariant: 'Converges',
-      edits: [{ file: 'manager/store/volume-group.ts', from: 'services.slice(0, 1)', to: 'services.slice(0, 0)' }],
+      edits: [
+        { file: 'manager/store/groups/volume-group.ts', from: 'services.slice(0, 1)', to: 'services.slice(0, 0)' },
+      ],
     },
   ],
 }

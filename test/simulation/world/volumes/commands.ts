@@ -1,5 +1,5 @@
 /** What people do to volumes. A command that names a volume permits what the manual says it does. */
-import { groupOf } from '../../../../manager/store/volume-group.ts'
+import { groupOf } from '../../../../manager/store/groups/volume-group.ts'
 import { STICKY_VOLUMES_RPC } from '../../../../src/api/generated/methods.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import type { MoveAction } from '../../../../src/api/generated/volumes.ts'

@@ -6,7 +6,7 @@ import type { TransferProgress } from '../../../../api/generated/volumes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
-import { liveTasksOf, prospectiveTasksOf } from '../../../../../manager/store/volume-group.ts'
+import { liveTasksOf, prospectiveTasksOf } from '../../../../../manager/store/groups/volume-group.ts'
 import { readRepositorySecret } from './backup-jobs.ts'
 
 /** The leader's in-memory state of a backup or restore job. */

@@ -29,7 +29,7 @@ import { delayAfter } from '../../../../base/async/backoff.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { findOrRegisterVolume } from '../find-volume.ts'
 import type { VolumeRequestContext } from '../move-volume.ts'
-import { groupOf } from '../../../../../manager/store/volume-group.ts'
+import { groupOf } from '../../../../../manager/store/groups/volume-group.ts'
 
 /**
  * Starts an on-demand backup by adding a job to the volume records.

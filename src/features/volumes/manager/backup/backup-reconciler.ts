@@ -9,7 +9,7 @@ import {
   prospectiveTasksOf,
   volumesOfNode,
   type VolumeGroup,
-} from '../../../../../manager/store/volume-group.ts'
+} from '../../../../../manager/store/groups/volume-group.ts'
 import { VolumeReconcilePlan } from '../volume-plan.ts'
 import {
   backupStateOf,

@@ -16,7 +16,7 @@ import { TargetSelector } from '../choose-target.ts'
 import { fencedAtMs } from '../failover.ts'
 import { findNode, lookUpVolume } from '../find-volume.ts'
 import type { VolumeRequestContext } from '../move-volume.ts'
-import { groupOf, liveTasksOf } from '../../../../../manager/store/volume-group.ts'
+import { groupOf, liveTasksOf } from '../../../../../manager/store/groups/volume-group.ts'
 
 interface RestoreTarget {
   /**

@@ -1,12 +1,12 @@
-import type { StoreView } from './object-store.ts'
+import type { StoreView } from '../object-store.ts'
 import { activeMembers, serviceGroupOfVolume } from './service-groups.ts'
-import { activeSlots, isPrimary, volumesOfTask } from './volume-records.ts'
-import { make } from '../../src/api/codec/codec.ts'
-import type { Service, Task, Volume } from '../../src/api/generated/objects.ts'
-import { networksOf } from '../../src/api/swarm/defaults.ts'
-import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
-import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { activeSlots, isPrimary, volumesOfTask } from '../volume-records.ts'
+import { make } from '../../../src/api/codec/codec.ts'
+import type { Service, Task, Volume } from '../../../src/api/generated/objects.ts'
+import { networksOf } from '../../../src/api/swarm/defaults.ts'
+import { isTaskDesired, isTaskLive } from '../../../src/api/swarm/task-state.ts'
+import { plainVolumeMounts } from '../../../src/api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 
 /** Volumes on one node that are moved and copied together, because tasks mount several of them. Never empty. */
 export type VolumeGroup = readonly [Volume, ...Volume[]]

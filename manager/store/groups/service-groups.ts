@@ -1,14 +1,14 @@
 /** The services of a Compose project that have to run on one node, and which node that is. */
-import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
-import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
-import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
-import { besideOf } from '../../src/api/swarm/labels/beside.ts'
-import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
-import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
-import { isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { memoize } from '../../src/base/memoize.ts'
-import type { StoreView } from './object-store.ts'
-import { nameOf } from './stack-objects.ts'
+import type { Node, Service, Task } from '../../../src/api/generated/objects.ts'
+import { nodeMeetsConstraints } from '../../../src/api/swarm/constraint.ts'
+import { ownersOf } from '../../../src/api/swarm/host/sidecars.ts'
+import { besideOf } from '../../../src/api/swarm/labels/beside.ts'
+import { isComposeService, stackOf } from '../../../src/api/swarm/stack.ts'
+import { isTaskDesired, occupiesNode, stateOf } from '../../../src/api/swarm/task-state.ts'
+import { isSticky, plainVolumeMounts } from '../../../src/api/swarm/volume/sticky-mounts.ts'
+import { memoize } from '../../../src/base/memoize.ts'
+import type { StoreView } from '../object-store.ts'
+import { nameOf } from '../stack-objects.ts'
 
 /** Services that name each other, as a sidecar does its owner, or share sticky volumes, directly or through others. */
 export interface ServiceGroup {
