@@ -247,7 +247,7 @@ test('a disk that fills up during a move leaves the service where it was, and no
 
 test('a move that is cancelled leaves the service where it was', async () => {
   // Its task takes long to stop, so the move cannot end first.
-  const script = "trap 'sleep 3; exit' TERM; while :; do sleep 0.1; done"
+  const script = "trap 'sleep 8; exit' TERM; while :; do sleep 0.1; done"
   await cluster.create('stays', ['stays'], ...NOT_XFS, 'busybox', 'sh', '-c', script)
   const host = await cluster.hostOf('stays')
   writeFileSync(join(cluster.dataOf(host, 'stays'), 'file'), 'kept')
