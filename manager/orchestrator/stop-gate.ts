@@ -1,4 +1,5 @@
 import type { Task } from '../../src/api/generated/objects.ts'
+import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import {
   hasStopped,
@@ -93,14 +94,20 @@ export class StopGate {
   }
 
   /**
-   * Removes the surplus slots of a scale-down. One stays for now if it has a healthy task, or a healthy fallback task
-   * of an update, and no kept slot does. None stays at zero replicas or for a scheduled service.
+   * Removes the surplus slots of a scale-down. One stays for now if it has a healthy task, or one of a version that is
+   * known to work, and no kept slot does. None stays at zero replicas or for a scheduled service.
    */
   removeSurplus(surplus: readonly Slot[], kept: readonly Slot[]): void {
     const plan = this.#plan
     const lastWith = (isNeeded: (task: Task) => boolean): Slot | undefined =>
       kept.some(({ live }) => live.some(isNeeded)) ? undefined : surplus.find(({ live }) => live.some(isNeeded))
-    const needed = lastWith(task => isTaskHealthy(task) && plan.fallback.has(task)) ?? lastWith(isTaskHealthy)
+    // After a return to the last good version, its tasks are current, and those of the bad one count as the fallback.
+    const isCurrentGood = (task: Task): boolean =>
+      !plan.isDirty(task) && (lastGoodOf(plan.service) === undefined || hasLastGoodSpec(plan, task))
+    const needed =
+      lastWith(task => isTaskHealthy(task) && isCurrentGood(task)) ??
+      lastWith(task => isTaskHealthy(task) && plan.fallback.has(task)) ??
+      lastWith(isTaskHealthy)
     for (const slot of surplus)
       if (!plan.isFull && (slot !== needed || kept.length === 0 || plan.service.schedule !== undefined))
         this.removeNow(slot.tasks, 'scaled-down')
