@@ -28,6 +28,11 @@ export class NetworkObserver implements Observer {
   onContainer(container: Container, event: ContainerEvent): void {
     if (event === 'started') this.#checkAddresses(container)
     if (event !== 'stopping' || container.servedMs === undefined) return
+    // The reboot is one of the host's outages, and another has kept it from telling the leader.
+    const isUnannounced =
+      this.#world.outagesOf(container.host) > 1 &&
+      this.#world.view.get('task', container.task.id)?.desiredState === 'running'
+    if (isExcused('KeepsServing', { 'it cannot announce a shutdown': isUnannounced })) return
     const connected = this.#world.hosts.filter(
       host =>
         !isExcused('KeepsServing', {
