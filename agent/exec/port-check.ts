@@ -20,6 +20,8 @@ const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
 /** Maximum number of other tasks that are probed to learn which ports the service listens on. */
 const PROBED_TASKS_MAX = 3
+/** Maximum number of a task's loopback ports that are probed on other tasks. */
+const PROBED_LISTENERS_MAX = 20
 const NAMED_LISTENERS_MAX = 20
 /** The default ports of application servers. Compose needs no `expose`, so many files declare no port. */
 const USUAL_PORTS = [80, 3000, 4000, 5000, 8000, 8080, 9000]
@@ -146,7 +148,7 @@ export class PortCheck {
     if (network.table.ingress || this.#task.restart?.byUpdate !== true) return undefined
     const listeners = await this.#listeners(container)
     if (!listeners.every(({ address }) => isLoopback(address))) return undefined
-    const own = listeners.slice(0, NAMED_LISTENERS_MAX).map(({ port }) => port)
+    const own = listeners.slice(0, PROBED_LISTENERS_MAX).map(({ port }) => port)
     const ports = await this.#servedAmong(own, network, signal)
     return ports.length === 0 ? undefined : { ports, listeners, timeoutMs: this.#timeoutMs, areRequired: true }
   }

@@ -94,8 +94,8 @@ export class StopGate {
   }
 
   /**
-   * Removes the surplus slots of a scale-down. One stays for now if it has a healthy task, or one of a version that is
-   * known to work, and no kept slot does. None stays at zero replicas or for a scheduled service.
+   * Removes the surplus slots of a scale-down. One with the last healthy task, or the last one of a good version, stays
+   * until a kept slot has such a task. None stays at zero replicas or for a scheduled service.
    */
   removeSurplus(surplus: readonly Slot[], kept: readonly Slot[]): void {
     const plan = this.#plan
