@@ -205,4 +205,6 @@ export interface RepositoryAnswer {
   readonly ids: readonly string[]
   readonly missingImages: readonly string[]
   readonly isOnSameDisk: boolean
+  /** What made a list incomplete. Nothing may be deleted, or taken for absent, on the strength of such a list. */
+  readonly warnings: readonly string[]
 }

@@ -3286,6 +3286,11 @@ export const SCHEMA = {
         "isOnSameDisk": {
          "type": "bool",
          "id": 7
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
         }
        }
       },
