@@ -116,6 +116,104 @@ export interface BackupRun {
   readonly progress: string
 }
 
+/**
+ * restore: it comes from the backup. keep: it stays as it is. wait: it lacks data. remove: the backup lacks the
+ * service.
+ */
+export type RestoreStep = 'restore' | 'keep' | 'wait' | 'remove'
+
+/**
+ * backup: one of the cluster. snapshot: one of the volume alone. node: its present data. aside: data that was set
+ * aside.
+ */
+export type DataPlace = 'backup' | 'snapshot' | 'node' | 'aside'
+
+/** Data of a volume. id: of the backup or snapshot, or the name of a local volume. at_ms: 0 for the present data. */
+export interface VolumeData {
+  readonly place: DataPlace
+  readonly id: string
+  readonly atMs: number
+  readonly hostname: string
+}
+
+/**
+ * id: of its record in the backup. snapshot: what its node downloads; empty if it takes data that was set aside.
+ * data: what it holds afterwards; absent if it waits. newer: what the restore passes over or replaces.
+ * reason: why it does not get the backup's data. is_lost: the backup refers to data that cannot be had.
+ */
+export interface PlannedVolume {
+  readonly id: string
+  readonly stack: string
+  readonly name: string
+  readonly step: RestoreStep
+  readonly snapshot: string
+  readonly data?: VolumeData
+  readonly bytes: number
+  readonly hostname: string
+  readonly newer: readonly VolumeData[]
+  readonly reason: string
+  readonly isLost: boolean
+}
+
+/**
+ * pull: nodes must get it from a registry or each other. present: it runs on its nodes. saved: the backup has it.
+ * missing: the backup should have it, but does not. unneeded: no task starts.
+ */
+export type ImageSource = 'pull' | 'present' | 'saved' | 'missing' | 'unneeded'
+
+/** hostnames: where its tasks would be placed now. unplaced: why some have no place. notes: what else changes. */
+export interface PlannedService {
+  readonly stack: string
+  readonly name: string
+  readonly step: RestoreStep
+  readonly image: string
+  readonly imageSource: ImageSource
+  readonly hostnames: readonly string[]
+  readonly unplaced: string
+  readonly notes: readonly string[]
+}
+
+/** backup_id, at_ms: of the backup that has its services. obstacle: why it cannot be restored now. */
+export interface PlannedStack {
+  readonly name: string
+  readonly backupId: string
+  readonly atMs: number
+  readonly notes: readonly string[]
+  readonly obstacle: string
+}
+
+/** choice: a RestoreChoice as text. As the backup_id of an order, it carries out exactly this plan. */
+export interface RestorePlan {
+  readonly backupId: string
+  readonly atMs: number
+  readonly choice: string
+  readonly stacks: readonly PlannedStack[]
+  readonly volumes: readonly PlannedVolume[]
+  readonly services: readonly PlannedService[]
+  readonly notes: readonly string[]
+}
+
+/** What a plan has chosen. stacks: the id of each one's backup. is_named: the user has named the backup. */
+export interface RestoreChoice {
+  readonly isNamed: boolean
+  readonly stacks: Readonly<Record<string, string>>
+  readonly volumes: readonly PlannedVolume[]
+}
+
+/** A complete snapshot of volumes. original: its id before its tags were changed. series: as in BackupEntry. */
+export interface VolumeSnapshot {
+  readonly id: string
+  readonly original: string
+  readonly atMs: number
+  readonly series: string
+  readonly volumeIds: readonly string[]
+  readonly bytes: number
+}
+
+export interface VolumeSnapshots {
+  readonly all: readonly VolumeSnapshot[]
+}
+
 /** Empty fields keep their value, or get the default. dry_run: only check the repository and the key. */
 export interface EnableBackupsRequest {
   readonly settings: string
@@ -129,6 +227,7 @@ export interface BackupLines {
   readonly lines: readonly string[]
   readonly backupId: string
   readonly replacesData: boolean
+  readonly plan?: RestorePlan
 }
 
 export interface BackupRunRef {
@@ -205,6 +304,8 @@ export interface RepositoryAnswer {
   readonly ids: readonly string[]
   readonly missingImages: readonly string[]
   readonly isOnSameDisk: boolean
+  /** list */
+  readonly snapshots?: VolumeSnapshots
   /** What made a list incomplete. Nothing may be deleted, or taken for absent, on the strength of such a list. */
   readonly warnings: readonly string[]
 }

@@ -184,13 +184,21 @@ import type {
   BackupRunRef,
   EnableBackupsRequest,
   ListBackupsRequest,
+  PlannedService,
+  PlannedStack,
+  PlannedVolume,
   RepositoryAnswer,
   RepositoryCall,
   RepositoryCalls,
+  RestoreChoice,
+  RestorePlan,
   SavedImage,
   SavedVolume,
   StackProtection,
   TestVolumes,
+  VolumeData,
+  VolumeSnapshot,
+  VolumeSnapshots,
 } from './cluster-backups.ts'
 import type {
   ClusterMount,
@@ -428,6 +436,7 @@ import type {
   IssuedCertificate,
   JobStatus,
   JoinTokens,
+  KeptSnapshots,
   LastGood,
   ManagerStatus,
   Meta,
@@ -930,6 +939,7 @@ export interface MessageTypes {
   readonly JoinTokens: JoinTokens
   readonly JudgeCopyRequest: JudgeCopyRequest
   readonly JudgeCopyResponse: JudgeCopyResponse
+  readonly KeptSnapshots: KeptSnapshots
   readonly KeyLoad: KeyLoad
   readonly LastGood: LastGood
   readonly LeaveRaftRequest: LeaveRaftRequest
@@ -1032,6 +1042,9 @@ export interface MessageTypes {
   readonly Placement: Placement
   readonly PlacementLack: PlacementLack
   readonly PlacementPreference: PlacementPreference
+  readonly PlannedService: PlannedService
+  readonly PlannedStack: PlannedStack
+  readonly PlannedVolume: PlannedVolume
   readonly Platform: Platform
   readonly Plugin: Plugin
   readonly PolicyDecision: PolicyDecision
@@ -1125,7 +1138,9 @@ export interface MessageTypes {
   readonly ResponseSecond: ResponseSecond
   readonly ResponseVerdict: ResponseVerdict
   readonly RestartPolicy: RestartPolicy
+  readonly RestoreChoice: RestoreChoice
   readonly RestoreOrder: RestoreOrder
+  readonly RestorePlan: RestorePlan
   readonly RestoreRequest: RestoreRequest
   readonly RestoreResponse: RestoreResponse
   readonly ReturnResultRequest: ReturnResultRequest
@@ -1256,12 +1271,15 @@ export interface MessageTypes {
   readonly VolumeClaim: VolumeClaim
   readonly VolumeConflict: VolumeConflict
   readonly VolumeCopy: VolumeCopy
+  readonly VolumeData: VolumeData
   readonly VolumeFailover: VolumeFailover
   readonly VolumeFailure: VolumeFailure
   readonly VolumeHistory: VolumeHistory
   readonly VolumeHook: VolumeHook
   readonly VolumeInventory: VolumeInventory
   readonly VolumeOptions: VolumeOptions
+  readonly VolumeSnapshot: VolumeSnapshot
+  readonly VolumeSnapshots: VolumeSnapshots
   readonly VolumeSpec: VolumeSpec
   readonly VolumeStatus: VolumeStatus
   readonly VolumeTransfer: VolumeTransfer

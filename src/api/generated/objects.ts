@@ -889,6 +889,8 @@ export interface Volume {
   /** absent: it has met no other incarnation of its cluster */
   readonly history?: VolumeHistory
   readonly backups?: VolumeBackups
+  /** the snapshot or local volume from which a restore took the data */
+  readonly restoredFrom?: string
 }
 
 /** shared_epoch: the last epoch that all incarnations agree on. next_epoch_min: where this one's epochs begin. */
@@ -919,12 +921,12 @@ export interface RestoreOrder {
   readonly isHeld?: boolean
   /** the download of a held restore is complete */
   readonly isStaged?: boolean
-  /** if the backup is gone, the newest one of the volume with this id will do */
-  readonly ofVolume?: string
   /** it must leave a tenth of the disk free */
   readonly isTest?: boolean
   /** by volume id: the labels for a local volume that does not exist yet */
   readonly annotations: Readonly<Record<string, Annotations>>
+  /** a volume on the node, whose data was set aside and is taken instead of a backup */
+  readonly source?: string
 }
 
 /**
@@ -966,6 +968,12 @@ export interface VolumeBackups {
   readonly failure?: VolumeFailure
   readonly schedule: string
   readonly nextAtMs: number
+  readonly kept?: KeptSnapshots
+}
+
+/** Snapshots in a volume's own repository that backups of the cluster refer to, each with the time since when. */
+export interface KeptSnapshots {
+  readonly sinceMs: Readonly<Record<string, number>>
 }
 
 /** A volume of a CSI plugin. */

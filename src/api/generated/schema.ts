@@ -3066,6 +3066,255 @@ export const SCHEMA = {
         }
        }
       },
+      "RestoreStep": {
+       "values": {
+        "restore": 0,
+        "keep": 1,
+        "wait": 2,
+        "remove": 3
+       }
+      },
+      "DataPlace": {
+       "values": {
+        "backup": 0,
+        "snapshot": 1,
+        "node": 2,
+        "aside": 3
+       }
+      },
+      "VolumeData": {
+       "fields": {
+        "place": {
+         "type": "DataPlace",
+         "id": 1
+        },
+        "id": {
+         "type": "string",
+         "id": 2
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "hostname": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "PlannedVolume": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "stack": {
+         "type": "string",
+         "id": 2
+        },
+        "name": {
+         "type": "string",
+         "id": 3
+        },
+        "step": {
+         "type": "RestoreStep",
+         "id": 4
+        },
+        "snapshot": {
+         "type": "string",
+         "id": 5
+        },
+        "data": {
+         "type": "VolumeData",
+         "id": 6
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 7
+        },
+        "hostname": {
+         "type": "string",
+         "id": 8
+        },
+        "newer": {
+         "rule": "repeated",
+         "type": "VolumeData",
+         "id": 9
+        },
+        "reason": {
+         "type": "string",
+         "id": 10
+        },
+        "isLost": {
+         "type": "bool",
+         "id": 11
+        }
+       }
+      },
+      "ImageSource": {
+       "values": {
+        "pull": 0,
+        "present": 1,
+        "saved": 2,
+        "missing": 3,
+        "unneeded": 4
+       }
+      },
+      "PlannedService": {
+       "fields": {
+        "stack": {
+         "type": "string",
+         "id": 1
+        },
+        "name": {
+         "type": "string",
+         "id": 2
+        },
+        "step": {
+         "type": "RestoreStep",
+         "id": 3
+        },
+        "image": {
+         "type": "string",
+         "id": 4
+        },
+        "imageSource": {
+         "type": "ImageSource",
+         "id": 5
+        },
+        "hostnames": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "unplaced": {
+         "type": "string",
+         "id": 7
+        },
+        "notes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
+        }
+       }
+      },
+      "PlannedStack": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "backupId": {
+         "type": "string",
+         "id": 2
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "notes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "obstacle": {
+         "type": "string",
+         "id": 5
+        }
+       }
+      },
+      "RestorePlan": {
+       "fields": {
+        "backupId": {
+         "type": "string",
+         "id": 1
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "choice": {
+         "type": "string",
+         "id": 3
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "PlannedStack",
+         "id": 4
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "PlannedVolume",
+         "id": 5
+        },
+        "services": {
+         "rule": "repeated",
+         "type": "PlannedService",
+         "id": 6
+        },
+        "notes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 7
+        }
+       }
+      },
+      "RestoreChoice": {
+       "fields": {
+        "isNamed": {
+         "type": "bool",
+         "id": 1
+        },
+        "stacks": {
+         "keyType": "string",
+         "type": "string",
+         "id": 2
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "PlannedVolume",
+         "id": 3
+        }
+       }
+      },
+      "VolumeSnapshot": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "original": {
+         "type": "string",
+         "id": 2
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "series": {
+         "type": "string",
+         "id": 4
+        },
+        "volumeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 6
+        }
+       }
+      },
+      "VolumeSnapshots": {
+       "fields": {
+        "all": {
+         "rule": "repeated",
+         "type": "VolumeSnapshot",
+         "id": 1
+        }
+       }
+      },
       "EnableBackupsRequest": {
        "fields": {
         "settings": {
@@ -3104,6 +3353,10 @@ export const SCHEMA = {
         "replacesData": {
          "type": "bool",
          "id": 3
+        },
+        "plan": {
+         "type": "RestorePlan",
+         "id": 4
         }
        }
       },
@@ -3286,6 +3539,10 @@ export const SCHEMA = {
         "isOnSameDisk": {
          "type": "bool",
          "id": 7
+        },
+        "snapshots": {
+         "type": "VolumeSnapshots",
+         "id": 12
         },
         "warnings": {
          "rule": "repeated",
@@ -9847,6 +10104,11 @@ export const SCHEMA = {
          "oneof": [
           "checkpointMs"
          ]
+        },
+        "_restoredFrom": {
+         "oneof": [
+          "restoredFrom"
+         ]
         }
        },
        "fields": {
@@ -9989,6 +10251,13 @@ export const SCHEMA = {
         "backups": {
          "type": "VolumeBackups",
          "id": 150
+        },
+        "restoredFrom": {
+         "type": "string",
+         "id": 151,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -10036,14 +10305,14 @@ export const SCHEMA = {
           "isStaged"
          ]
         },
-        "_ofVolume": {
-         "oneof": [
-          "ofVolume"
-         ]
-        },
         "_isTest": {
          "oneof": [
           "isTest"
+         ]
+        },
+        "_source": {
+         "oneof": [
+          "source"
          ]
         }
        },
@@ -10080,13 +10349,6 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
-        "ofVolume": {
-         "type": "string",
-         "id": 7,
-         "options": {
-          "proto3_optional": true
-         }
-        },
         "isTest": {
          "type": "bool",
          "id": 8,
@@ -10098,6 +10360,13 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "Annotations",
          "id": 9
+        },
+        "source": {
+         "type": "string",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -10227,6 +10496,19 @@ export const SCHEMA = {
         "nextAtMs": {
          "type": "int64",
          "id": 5
+        },
+        "kept": {
+         "type": "KeptSnapshots",
+         "id": 6
+        }
+       }
+      },
+      "KeptSnapshots": {
+       "fields": {
+        "sinceMs": {
+         "keyType": "string",
+         "type": "int64",
+         "id": 1
         }
        }
       },

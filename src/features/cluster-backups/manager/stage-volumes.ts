@@ -134,8 +134,6 @@ function beginDownload(
     annotations: Object.fromEntries(group.map(target => [target.id, { name: '', labels: target.labels }])),
     isHeld: true,
     isTest: run.order.action === 'test',
-    // The volume's own retention may have removed the snapshot since.
-    ofVolume: saved.secret !== '' && run.order.stack === '' ? saved.id : undefined,
   }
   const move = make('VolumeTransfer', { id, toNodeId: nodeId, startedAtMs: run.nowMs, isRestore: true, restore })
   for (const volume of group.flatMap(target => tx.get('volume', target.id) ?? [])) {

@@ -1,7 +1,6 @@
 import { make } from '../../../../api/codec/codec.ts'
 import type {
   AnswerSearchRequest,
-  Backup,
   BackupSearch,
   ClaimBackupResponse,
   ReportBackupRequest,
@@ -217,13 +216,10 @@ async function restoreIntoStagingFolders(
   move: VolumeTransfer,
   signal: AbortSignal,
 ): Promise<void> {
-  const { backupId = '', names = {}, ofVolume, isTest } = move.restore ?? {}
+  const { backupId = '', names = {}, isTest } = move.restore ?? {}
   const { settings } = await acquireRepository(deps, move.id, signal)
   const repository = deps.open(settings)
-  const newestOf = async (id: string): Promise<Backup | undefined> =>
-    (await repository.find({ volume: '', backupId: '' }, signal)).findLast(({ volumeIds }) => volumeIds.includes(id))
-  const [named] = await repository.find({ volume: '', backupId }, signal)
-  const backup = named ?? (ofVolume === undefined ? undefined : await newestOf(ofVolume))
+  const [backup] = await repository.find({ volume: '', backupId }, signal)
   if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
     throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
   const folders = new Map<string, string>()
