@@ -68,6 +68,10 @@ export interface BackupPlan {
   readonly isOnSameDisk: boolean
   /** 0 while the last test of the repository and of each stack has passed */
   readonly testsFailSinceMs: number
+  /** of the last removal of old backups */
+  readonly retentionFailure?: VolumeFailure
+  /** 0 if an earlier version turned backups on */
+  readonly enabledAtMs: number
 }
 
 /**
@@ -97,6 +101,8 @@ export interface BackupOrder {
   readonly settings: string
   readonly isTrial: boolean
   readonly acceptsSizes: boolean
+  /** a backup of one stack saves these too */
+  readonly withStacks: readonly string[]
 }
 
 /** The payload of the stored kind `backup-run`. A new leader resumes one that has not ended. */
@@ -114,6 +120,7 @@ export interface BackupRun {
   readonly restored: readonly string[]
   /** not stored */
   readonly progress: string
+  readonly isCancelled: boolean
 }
 
 /**
@@ -242,11 +249,15 @@ export interface StackProtection {
   readonly leftOut: readonly string[]
 }
 
-/** plan: without its key; absent while backups are off. */
+/**
+ * plan: without its key; absent while backups are off.
+ * runs: all that have not ended. running: the first of them.
+ */
 export interface BackupOverview {
   readonly plan?: BackupPlan
   readonly stacks: readonly StackProtection[]
   readonly running?: BackupRun
+  readonly runs: readonly BackupRun[]
 }
 
 export interface ListBackupsRequest {

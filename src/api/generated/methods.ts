@@ -431,6 +431,12 @@ export const CLUSTER_BACKUPS_RPC = {
   ),
   start: rpcMethod<BackupOrder, BackupRunRef>('shoal.v1.ClusterBackups/Start', 'unary', 'BackupOrder', 'BackupRunRef'),
   getRun: rpcMethod<BackupRunRef, BackupRun>('shoal.v1.ClusterBackups/GetRun', 'unary', 'BackupRunRef', 'BackupRun'),
+  cancel: rpcMethod<BackupRunRef, BackupRunRef>(
+    'shoal.v1.ClusterBackups/Cancel',
+    'unary',
+    'BackupRunRef',
+    'BackupRunRef',
+  ),
   findLeftovers: rpcMethod<TestVolumes, TestVolumes>(
     'shoal.v1.ClusterBackups/FindLeftovers',
     'unary',

@@ -2940,6 +2940,14 @@ export const SCHEMA = {
         "testsFailSinceMs": {
          "type": "int64",
          "id": 12
+        },
+        "retentionFailure": {
+         "type": "VolumeFailure",
+         "id": 13
+        },
+        "enabledAtMs": {
+         "type": "int64",
+         "id": 14
         }
        }
       },
@@ -3021,6 +3029,11 @@ export const SCHEMA = {
         "acceptsSizes": {
          "type": "bool",
          "id": 7
+        },
+        "withStacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 15
         }
        }
       },
@@ -3063,6 +3076,10 @@ export const SCHEMA = {
         "progress": {
          "type": "string",
          "id": 9
+        },
+        "isCancelled": {
+         "type": "bool",
+         "id": 15
         }
        }
       },
@@ -3402,6 +3419,11 @@ export const SCHEMA = {
         "running": {
          "type": "BackupRun",
          "id": 3
+        },
+        "runs": {
+         "rule": "repeated",
+         "type": "BackupRun",
+         "id": 4
         }
        }
       },

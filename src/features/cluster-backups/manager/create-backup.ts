@@ -9,22 +9,21 @@ import type { BackupReason, SavedVolume } from '../../../api/generated/cluster-b
 import type { Service } from '../../../api/generated/objects.ts'
 import { imagesOfTask } from '../../../api/swarm/task-images.ts'
 import { counted } from '../../../api/swarm/trouble/new-trouble.ts'
-import { groupBy } from '../../../base/group-by.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { pauseNote } from '../../volumes/model.ts'
 import { shortId } from '../model.ts'
 import { coveredVolumes, servicesByStack, type CoveredVolume } from './coverage.ts'
 import { newManifest } from './manifest.ts'
-import { backupError, backupPlanOf, RESULTS, resultsOf, seriesOf, updateResults } from './records.ts'
-import { RunContext } from './run-context.ts'
+import { backupError, resultsOf, seriesOf, updateResults } from './records.ts'
+import { applyRetention } from './retention.ts'
+import type { RunContext } from './run-context.ts'
 import { saveVolumes } from './save-volumes.ts'
+import { RESTORE_SECRET } from './stage-volumes.ts'
 
 /** How often the volumes are saved if deployments keep changing their stack meanwhile. */
 const ROUNDS_MAX = 3
 /** How long a scheduled backup waits for a stack's migration, so as not to save a schema that is half changed. */
 const MIGRATION_WAIT_MS = 30 * 60_000
-/** Backups outside the schedule: the last few of each reason and stack stay, and all recent ones. */
-const UNSCHEDULED_KEPT = { last: 5, withinMs: 7 * 24 * 3_600_000 }
 
 export interface CreatedBackup {
   readonly id: string
@@ -36,8 +35,7 @@ export async function runBackup(run: RunContext): Promise<void> {
   const { stack, reason } = run.order
   const { failures } = await createBackup(run, stack, reason)
   // Pruning takes time, and a deployment waits for its backup.
-  const error = reason === 'deployment' ? '' : await run.attempt(() => applyRetention(run))
-  if (error !== '') await run.tell(`Warning: old backups were not removed: ${error}`)
+  if (reason !== 'deployment') await applyRetention(run)
   if (failures.length > 0) throw backupError(`the backup is incomplete: ${failures.join('; ')}`)
 }
 
@@ -63,11 +61,14 @@ export async function createBackup(run: RunContext, only: string, reason: Backup
     failures: failures.length,
   })
   run.progress = 'Saving the state and the images'
-  const manifest = newManifest(
+  const whole = newManifest(
     view,
     byStack.flatMap(([, services]) => services),
     volumes,
   )
+  // A restore or a test may be downloading meanwhile.
+  const objects = whole.objects.filter(({ secret }) => !nameOf(secret ?? {}).startsWith(RESTORE_SECRET))
+  const manifest = { ...whole, objects }
   const {
     ids: [id = ''],
     missingImages,
@@ -100,7 +101,7 @@ async function saveStacks(run: RunContext, only: string): Promise<readonly Saved
     [
       ...stackObjects(run.view, stack).services.map(({ spec }) => spec?.task?.container?.image),
       run.view.get('stack', stack)?.revisions.findLast(({ client }) => client !== '')?.number,
-      ...volumesOf(stack).map(({ volume }) => volume.id),
+      ...volumesOf(stack).map(({ volume }) => `${volume.id} ${volume.treeId}`),
     ].join()
   for (let round = 0; round < ROUNDS_MAX; round++)
     for (const stack of only === '' ? new Set(coveredVolumes(run.view).map(each => each.stack)) : [only]) {
@@ -154,24 +155,4 @@ function pauseAdvice(view: StoreView, volumes: readonly SavedVolume[]): readonly
   return [...bySnapshot.values()].flatMap(
     ({ id, pauseMs }) => pauseNote(nameOf(view.get('volume', id) ?? {}), pauseMs) ?? [],
   )
-}
-
-/** Removes this cluster's expired backups. The last one that has passed a stack's test stays. */
-async function applyRetention(run: RunContext): Promise<void> {
-  run.progress = 'Removing old backups'
-  const [repository, series] = [run.repository(), seriesOf(run.view)]
-  const entry = make('BackupEntry', { series })
-  const { ids: scheduled, entries } = await repository.ask('expire', {
-    entry,
-    keep: backupPlanOf(run.view)?.keep ?? '',
-  })
-  const unscheduled = entries.filter(each => each.series === series && each.reason !== 'scheduled')
-  const old = [
-    ...groupBy(unscheduled, ({ reason, isWhole, stacks }) => `${reason} ${isWhole ? '' : stacks.join()}`).values(),
-  ]
-    .flatMap(alike => alike.slice(0, -UNSCHEDULED_KEPT.last))
-    .filter(({ atMs }) => atMs < run.nowMs - UNSCHEDULED_KEPT.withinMs)
-  const tested = RESULTS.list(run.view).map(({ value }) => value.testedId)
-  const ids = [...scheduled, ...old.map(({ id }) => id)].filter(id => !tested.includes(id))
-  if (ids.length > 0) await repository.ask('forget', { entry, ids })
 }

@@ -12,7 +12,7 @@ import {
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nameOf, stackObjects } from '../../../../manager/store/stack-objects.ts'
 import { make } from '../../../api/codec/codec.ts'
-import type { BackupOrder, BackupOverview } from '../../../api/generated/cluster-backups.ts'
+import type { BackupOrder, BackupOverview, BackupRun } from '../../../api/generated/cluster-backups.ts'
 import { CLUSTER_BACKUPS_RPC } from '../../../api/generated/methods.ts'
 import { flagLabel, type Labels } from '../../../api/swarm/labels/label-values.ts'
 import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
@@ -122,7 +122,7 @@ function planRpcs(
 }
 
 function runRpcs({ store, clock, random }: FeatureParts, link: RepositoryLink, work: () => BackupWork): readonly Rpc[] {
-  const { start, getRun, findLeftovers, watchCalls, answer } = CLUSTER_BACKUPS_RPC
+  const { start, getRun, cancel, findLeftovers, watchCalls, answer } = CLUSTER_BACKUPS_RPC
   return [
     slowRpc(CLUSTER_BACKUPS_RPC.planRestore, async (order, signal) => {
       const { backup, copies, lines } = await planRestore(
@@ -150,10 +150,14 @@ function runRpcs({ store, clock, random }: FeatureParts, link: RepositoryLink, w
       work().runner.wake()
       return { id }
     }),
-    unaryRpc(getRun, MANAGER_READ, ({ id }) => {
-      const run = RUN.get(store.view(), id)?.value
-      if (run === undefined) throw new ShoalError('not-found', 'object-not-found', `backup run ${id} not found`)
-      return work().runner.shown(run)
+    unaryRpc(getRun, MANAGER_READ, ({ id }) => work().runner.shown(findRun(store.view(), id))),
+    unaryRpc(cancel, MANAGER_WRITE, async ({ id }, { signal }) => {
+      await store.update(tx => {
+        const run = findRun(tx, id)
+        if (run.endedAtMs === 0) RUN.put(tx, id, { ...run, isCancelled: true })
+      }, signal)
+      work().runner.wake()
+      return { id }
     }),
     unaryRpc(findLeftovers, NODE_READ, ({ names }) => {
       const view = store.view()
@@ -166,6 +170,12 @@ function runRpcs({ store, clock, random }: FeatureParts, link: RepositoryLink, w
       return make('BackupLines', {})
     }),
   ]
+}
+
+function findRun(view: StoreView, id: string): BackupRun {
+  const run = RUN.get(view, id)?.value
+  if (run === undefined) throw new ShoalError('not-found', 'object-not-found', `backup run ${id} not found`)
+  return run
 }
 
 /** A call that reads the repository, and streams its one answer. */
@@ -192,11 +202,13 @@ function checkOrder(view: StoreView, { action, stack, settings }: BackupOrder): 
 }
 
 function overviewOf(view: StoreView, runner: BackupRunner): BackupOverview {
-  const [plan, [running]] = [backupPlanOf(view), openRuns(view)]
+  const plan = backupPlanOf(view)
+  const runs = openRuns(view).map(run => runner.shown(run))
   const volumes = groupBy(coveredVolumes(view), ({ stack }) => stack)
   return {
     plan: plan && { ...plan, key: '' },
-    running: running && runner.shown(running),
+    running: runs[0],
+    runs,
     stacks: [...servicesByStack(view)].map(([stack, services]) => ({
       results: resultsOf(view, stack),
       volumes: volumes.get(stack)?.length ?? 0,

@@ -7,6 +7,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { isSameData } from '../../../base/same-data.ts'
 
 const PLAN_NAME = 'cluster'
+/** Restores are counted apart, so that backups cannot crowd them out. */
 const OPEN_RUNS_MAX = 40
 /** Ended runs stay for the clients that follow them. */
 const ENDED_RUNS_MAX = 20
@@ -20,7 +21,7 @@ export const RESULTS = resourceKind({
   countMax: 2_000,
   bytesMax: 32_768,
 })
-export const RUN = resourceKind({ type: 'backup-run', message: 'BackupRun', countMax: 64, bytesMax: 2 ** 20 })
+export const RUN = resourceKind({ type: 'backup-run', message: 'BackupRun', countMax: 128, bytesMax: 2 ** 20 })
 
 export function backupPlanOf(view: StoreView): BackupPlan | undefined {
   return PLAN.get(view, PLAN_NAME)?.value
@@ -50,7 +51,7 @@ function resultsName(stack: string): string {
   return `s${stack.replace(/[^\w-]/g, '.').slice(0, 62)}s`
 }
 
-/** The runs that have not ended, in the order in which they run. */
+/** The runs that have not ended, the most urgent first. */
 export function openRuns(view: StoreView): readonly BackupRun[] {
   const urgencyOf = ({ order }: BackupRun): number => URGENCY.indexOf(order?.action ?? '')
   return RUN.list(view)
@@ -59,13 +60,46 @@ export function openRuns(view: StoreView): readonly BackupRun[] {
     .sort((a, b) => urgencyOf(a) - urgencyOf(b) || a.startedAtMs - b.startedAtMs)
 }
 
+/**
+ * The run that must end before this one may work. Backups of different stacks run side by side, a restore waits only
+ * for an earlier one of its stack, and a test yields to every restore.
+ * @param open as openRuns() returns them
+ */
+export function blockerOf(run: BackupRun, open: readonly BackupRun[]): BackupRun | undefined {
+  const { action, stack } = orderOf(run)
+  const ahead = open.slice(
+    0,
+    open.findIndex(({ id }) => id === run.id),
+  )
+  return ahead.find(other => {
+    const order = orderOf(other)
+    if (action === 'test') return order.action !== 'backup'
+    if (order.action === 'backup') return order.stack === stack && other.savedId === ''
+    return order.stack === stack || order.stack === '' || (action === 'restore' && stack === '')
+  })
+}
+
+export function orderOf({ order }: BackupRun): BackupOrder {
+  return order ?? make('BackupOrder', {})
+}
+
+export function isBeingRestored(view: StoreView, stack: string): boolean {
+  return openRuns(view)
+    .map(orderOf)
+    .some(order => order.action === 'restore' && [stack, ''].includes(order.stack))
+}
+
 /** Queues a run. @returns its id, or that of an equal one */
 export function queueRun(tx: StoreTx, id: string, order: BackupOrder, nowMs: number): string {
   const open = openRuns(tx)
   // A backup that has begun may lack the latest writes.
-  const same = open.slice(order.action === 'backup' ? 1 : 0).find(run => isSameData(run.order, order))
+  const same = open.find(
+    run => !run.isCancelled && isSameData(run.order, order) && (order.action !== 'backup' || blockerOf(run, open)),
+  )
   if (same !== undefined) return same.id
-  if (open.length >= OPEN_RUNS_MAX) throw backupError(`${OPEN_RUNS_MAX} backups and tests are waiting; try again later`)
+  const isRestore = order.action === 'restore'
+  if (open.filter(run => (orderOf(run).action === 'restore') === isRestore).length >= OPEN_RUNS_MAX)
+    throw backupError(`${OPEN_RUNS_MAX} ${isRestore ? 'restores' : 'backups and tests'} are waiting; try again later`)
   const ended = RUN.list(tx)
     .filter(({ value }) => value.endedAtMs > 0)
     .sort((a, b) => b.value.endedAtMs - a.value.endedAtMs)

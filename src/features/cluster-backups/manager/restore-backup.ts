@@ -30,7 +30,7 @@ export async function runRestore(run: RunContext): Promise<void> {
 async function restoreStack(run: RunContext, plan: RestorePlan): Promise<readonly string[]> {
   const { stack } = run.order
   const { savedId, restored } = run.stored
-  const isStaging = run.view.list('volume').some(({ move }) => move?.restore?.isHeld)
+  const isStaging = run.view.list('volume').some(({ move }) => move?.restore?.isHeld && run.owns(move.id))
   if (
     savedId === '' &&
     restored.length === 0 &&

@@ -5,12 +5,24 @@ import type { BackupOrder, BackupRun } from '../../../api/generated/cluster-back
 import { poll } from '../../../base/async/poll.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
-import { RUN } from './records.ts'
-import { RepositoryLink, type BackupRepository } from './repository-link.ts'
+import { openRuns, orderOf, RUN } from './records.ts'
+import type { BackupRepository, RepositoryLink } from './repository-link.ts'
 
 const POLL_MS = 250
 const LINES_MAX = 800
 export const LINE_LENGTH_MAX = 1_000
+
+/** How many characters of a run's id begin the ids of its jobs and downloads. */
+const OWNER_LENGTH = 10
+
+/** What a run needs of the runner. */
+export interface RunHost extends Pick<FeatureParts, 'store' | 'clock' | 'random' | 'nodeId' | 'logger'> {
+  readonly link: RepositoryLink
+  /** @returns a signal that aborts before another run starts; undefined if one is at work */
+  lockRepository(runId: string): AbortSignal | undefined
+  /** Has old backups removed once no run is at work. */
+  deferRetention(): void
+}
 
 /** What the steps of one backup, test or restore share. All of it fails once the run is interrupted. */
 export class RunContext {
@@ -18,15 +30,15 @@ export class RunContext {
   readonly order: BackupOrder
   /** What the run is doing, for the clients that follow it. */
   progress = 'Starting'
-  readonly #deps: FeatureParts
-  readonly #link: RepositoryLink
+  /** The run waits for the repository's lock, and has nothing in the repository that it needs. */
+  isAwaitingLock = false
+  readonly #deps: RunHost
   readonly #signal: AbortSignal
 
-  constructor(deps: FeatureParts, link: RepositoryLink, run: BackupRun, signal: AbortSignal) {
+  constructor(deps: RunHost, run: BackupRun, signal: AbortSignal) {
     this.id = run.id
-    this.order = run.order ?? make('BackupOrder', {})
+    this.order = orderOf(run)
     this.#deps = deps
-    this.#link = link
     this.#signal = signal
   }
 
@@ -48,11 +60,59 @@ export class RunContext {
 
   /** @param file see RepositoryLink.open() */
   repository(file = ''): BackupRepository {
-    return this.#link.open(this.view, file, this.#signal)
+    return this.#deps.link.open(this.view, file, this.#signal)
   }
 
   createId(): string {
     return createId(this.#deps.random)
+  }
+
+  /** Turns a random id into that of one of this run's jobs or downloads. */
+  ownId(id: string): string {
+    return this.id.slice(0, OWNER_LENGTH) + id.slice(OWNER_LENGTH)
+  }
+
+  owns(id: string): boolean {
+    return id.startsWith(this.id.slice(0, OWNER_LENGTH))
+  }
+
+  isOnlyRun(view: StoreView): boolean {
+    return openRuns(view).every(({ id }) => id === this.id)
+  }
+
+  /**
+   * Runs a step that locks the repository, unless another run is at work. One that starts meanwhile ends the step.
+   * @returns whether the step has run to its end
+   */
+  async whileAlone(step: (repository: BackupRepository) => Promise<unknown>): Promise<boolean> {
+    const lock = this.#deps.lockRepository(this.id)
+    if (lock === undefined) return false
+    this.isAwaitingLock = false
+    try {
+      await step(this.#deps.link.open(this.view, '', AbortSignal.any([this.#signal, lock])))
+      return true
+    } catch (error) {
+      this.#signal.throwIfAborted()
+      if (lock.aborted) return false
+      throw error
+    }
+  }
+
+  /** Repeats whileAlone() until the step has run to its end. */
+  async onceAlone(step: (repository: BackupRepository) => Promise<unknown>): Promise<void> {
+    while (!(await this.whileAlone(step))) {
+      this.isAwaitingLock = true
+      this.progress = 'Waiting for the running backups'
+      await this.#deps.clock.sleep(POLL_MS, this.#signal)
+    }
+  }
+
+  deferRetention(): void {
+    this.#deps.deferRetention()
+  }
+
+  get logger(): RunHost['logger'] {
+    return this.#deps.logger
   }
 
   /** Runs a transaction. If the store repeats it, `nextId` repeats its ids. */

@@ -10,11 +10,13 @@ import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.
 import { groupBy } from '../../../base/group-by.ts'
 import { SNAPSHOT_POOL } from '../model.ts'
 import type { CoveredVolume } from './coverage.ts'
-import { backupError, backupPlanOf } from './records.ts'
-import { RunContext } from './run-context.ts'
+import { backupError, backupPlanOf, isBeingRestored } from './records.ts'
+import type { RunContext } from './run-context.ts'
 
 /** A job also fails if a task starts or its volume moves during the snapshot, which another try gets past. */
 const ATTEMPTS_MAX = 2
+/** How long each attempt waits for a move, a restore or another backup of the volume. */
+const TURN_WAIT_MS = 3_600_000
 
 /** Saves the volumes one group after the other. A volume that fails keeps its earlier snapshot, and names the error. */
 export async function saveVolumes(run: RunContext, volumes: readonly CoveredVolume[]): Promise<readonly SavedVolume[]> {
@@ -28,45 +30,71 @@ export async function saveVolumes(run: RunContext, volumes: readonly CoveredVolu
       alike.map(({ volume }) => volume),
     )) {
       const members = alike.filter(({ volume }) => group.includes(volume))
-      const secret = members[0]?.secret ?? ''
+      const [first] = members
+      if (first === undefined) continue
       const hasOwnSchedule =
         run.order.reason === 'scheduled' && group.every(({ backups }) => backups?.schedule && backups.last)
       let error = ''
       for (let attempt = 0; !hasOwnSchedule && attempt < ATTEMPTS_MAX && (attempt === 0 || error !== ''); attempt++)
-        error = await run.attempt(() => runJob(run, group, secret))
+        error = await run.attempt(() => runJob(run, group, first))
       saved.push(...members.map(member => lastSaved(run.view, member, error)))
     }
   return saved
 }
 
-async function runJob(run: RunContext, group: VolumeGroup, secret: string): Promise<void> {
+async function runJob(run: RunContext, group: VolumeGroup, { stack, secret }: CoveredVolume): Promise<void> {
   const current = (view: StoreView): readonly Volume[] => group.flatMap(({ id }) => view.get('volume', id) ?? [])
-  const isIdle = (view: StoreView): boolean =>
-    current(view).every(({ move, backups }) => (move ?? backups?.job) === undefined)
-  const { keep } = settingsOf(group[0]).backup
-  const job: BackupJob = {
-    id: run.createId(),
-    mayInit: false,
-    isScheduled: false,
-    // The cluster's retention cannot reach into another repository, so the volume's own rules apply there.
-    ...(secret === ''
-      ? { secret: CLUSTER_BACKUP_SECRET, keep: '', pool: SNAPSHOT_POOL }
-      : { secret, keep: keep && `within=7d,${keep}`, pool: 'own' }),
+  const job = newJob(run, group, secret)
+  const isRestore = run.order.action === 'restore'
+  const obstacleIn = (view: StoreView): string | undefined => {
+    if (!isRestore && isBeingRestored(view, stack)) return 'the restore of its stack'
+    if (current(view).some(({ move }) => move !== undefined && !run.owns(move.id))) return 'its move or restore'
+    return !isRestore && current(view).some(({ backups }) => backups?.job) ? 'another backup of it' : undefined
   }
   const start = (tx: StoreTx): boolean => {
-    if (!isIdle(tx)) return false
+    if (obstacleIn(tx) !== undefined) return false
+    // A restore waits for no other backup.
+    const displaced = current(tx).map(({ backups }) => backups?.job?.id)
+    endJobs(tx, id => displaced.includes(id))
     for (const volume of current(tx))
       tx.update('volume', { ...volume, backups: { ...(volume.backups ?? make('VolumeBackups', {})), job } })
     return true
   }
-  run.progress = `Saving ${group.map(volumeName).join(', ')} on ${group[0].hostname}`
+  const names = group.map(volumeName).join(', ')
   const node = run.view.get('node', group[0].nodeId)
   if (node !== undefined && !supports(node, 'cluster-backups'))
     throw backupError(`its node needs ${versionNeeded('cluster-backups')}`)
-  while (!(await run.update(start))) await run.until(isIdle)
+  while (!(await run.update(start))) {
+    run.progress = `${names} waits for ${obstacleIn(run.view) ?? 'its turn'}`
+    if (!(await run.until(view => obstacleIn(view) === undefined, isRestore ? 0 : TURN_WAIT_MS)))
+      throw backupError(`${obstacleIn(run.view)} has not ended`)
+  }
+  run.progress = `Saving ${names} on ${group[0].hostname}`
   await run.until(view => current(view).every(({ backups }) => backups?.job?.id !== job.id))
   const failed = current(run.view).find(({ backups }) => backups?.last?.jobId !== job.id)
-  if (failed !== undefined) throw backupError(failed.backups?.failure?.message ?? 'its backup was cancelled')
+  const failure = failed?.backups?.failure
+  if (failed !== undefined) throw backupError(failure?.transferId === job.id ? failure.message : 'its backup was ended')
+}
+
+function newJob(run: RunContext, group: VolumeGroup, secret: string): BackupJob {
+  const job = { id: run.ownId(run.createId()), mayInit: false, isScheduled: false }
+  if (secret === '') return { ...job, secret: CLUSTER_BACKUP_SECRET, keep: '', pool: SNAPSHOT_POOL }
+  // The cluster's retention cannot reach into another repository, so the volume's own rules apply there. A deployment
+  // or a restore does not wait for that.
+  const keep =
+    ['deployment', 'restore'].includes(run.order.reason) || run.order.action === 'restore'
+      ? ''
+      : settingsOf(group[0]).backup.keep
+  return { ...job, secret, keep: keep && `within=7d,${keep}`, pool: 'own' }
+}
+
+/** Takes jobs from their nodes, which then stop the hook and restic. That is no failure of the volume. */
+export function endJobs(tx: StoreTx, isChosen: (jobId: string) => boolean): void {
+  for (const volume of tx.list('volume')) {
+    const { backups } = volume
+    if (backups?.job !== undefined && isChosen(backups.job.id))
+      tx.update('volume', { ...volume, backups: { ...backups, job: undefined } })
+  }
 }
 
 function lastSaved(view: StoreView, { volume, stack, secret }: CoveredVolume, error: string): SavedVolume {

@@ -16,7 +16,7 @@ import {
 import { delayAfter } from '../../../base/async/backoff.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { servicesByStack } from './coverage.ts'
-import { backupPlanOf, putPlan, putSettingsSecret, queueRun, RESULTS, updatePlan } from './records.ts'
+import { backupPlanOf, openRuns, putPlan, putSettingsSecret, queueRun, RESULTS, updatePlan } from './records.ts'
 import { stateKeyIn } from './repository-link.ts'
 
 const DEFAULTS = { schedule: '0 3 * * *', keep: 'daily=7,weekly=4,monthly=6', testSchedule: '0 5 * * 0' }
@@ -29,11 +29,9 @@ export function enableBackups(tx: StoreTx, request: EnableBackupsRequest, secret
   requireManagers(tx)
   const { repository } = parseBackupSettings(request.settings)
   const old = backupPlanOf(tx) ?? make('BackupPlan', DEFAULTS)
-  const [key, schedule, keep] = [
-    stateKeyIn(request.settings),
-    request.schedule || old.schedule,
-    request.keep || old.keep,
-  ]
+  const key = stateKeyIn(request.settings)
+  const schedule = request.schedule || old.schedule
+  const keep = request.keep || old.keep
   const testSchedule = request.testSchedule === 'never' ? '' : request.testSchedule || old.testSchedule
   if (key.length < KEY_LENGTH_MIN)
     throw badSettings(`${STATE_KEY_VARIABLE} needs at least ${KEY_LENGTH_MIN} characters`)
@@ -47,6 +45,7 @@ export function enableBackups(tx: StoreTx, request: EnableBackupsRequest, secret
     schedule,
     keep,
     testSchedule,
+    enabledAtMs: (repository === old.repository && old.enabledAtMs) || nowMs,
     nextAtMs: nextTime(schedule, nowMs),
     nextTestAtMs: nextTime(testSchedule, nowMs),
   })
@@ -65,20 +64,24 @@ export function requireManagers(view: StoreView): void {
 
 /** When queueDue() has work; Infinity if never. */
 export function nextDueMs(view: StoreView): number {
-  const { nextAtMs = 0, nextTestAtMs = 0 } = backupPlanOf(view) ?? {}
-  return Math.min(nextAtMs || Infinity, nextTestAtMs || Infinity)
+  return Math.min(dueMs(view, 'backup'), dueMs(view, 'test'))
+}
+
+/** A scheduled run is not due while the last one is still open. */
+function dueMs(view: StoreView, action: 'backup' | 'test'): number {
+  const plan = backupPlanOf(view)
+  const isOpen = openRuns(view).some(({ order }) => order?.action === action && order.reason === 'scheduled')
+  return (!isOpen && (action === 'backup' ? plan?.nextAtMs : plan?.nextTestAtMs)) || Infinity
 }
 
 /** Queues one run that is due. Missed runs are caught up as one. */
 export function queueDue(tx: StoreTx, id: string, nowMs: number): void {
   if (nextDueMs(tx) > nowMs) return
-  updatePlan(tx, ({ nextAtMs, schedule, testSchedule }) => {
-    const order = make('BackupOrder', { action: nextAtMs === nextDueMs(tx) ? 'backup' : 'test', reason: 'scheduled' })
-    queueRun(tx, id, order, nowMs)
-    return order.action === 'backup'
-      ? { nextAtMs: nextTime(schedule, nowMs) }
-      : { nextTestAtMs: nextTime(testSchedule, nowMs) }
-  })
+  const action = dueMs(tx, 'backup') <= nowMs ? 'backup' : 'test'
+  queueRun(tx, id, make('BackupOrder', { action, reason: 'scheduled' }), nowMs)
+  updatePlan(tx, ({ schedule, testSchedule }) =>
+    action === 'backup' ? { nextAtMs: nextTime(schedule, nowMs) } : { nextTestAtMs: nextTime(testSchedule, nowMs) },
+  )
 }
 
 /** Records how a backup of the whole cluster has ended, and plans another try. */

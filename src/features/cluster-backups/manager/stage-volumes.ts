@@ -23,7 +23,7 @@ import { RunContext } from './run-context.ts'
 import type { StackCopy, VolumeCopyOrder } from './stack-copy.ts'
 
 /** The prefix of the secrets that give the nodes a repository for the time of a run. */
-const RESTORE_SECRET = 'shoal.restore-'
+export const RESTORE_SECRET = 'shoal.restore-'
 
 /** The record that gets a saved volume, and the node that downloads it. */
 export interface VolumeTarget extends VolumeCopyOrder {
@@ -121,7 +121,7 @@ function beginDownload(
   const held = tx.get('volume', first.id)?.move?.restore
   // An earlier leader has begun it.
   if (held?.isHeld === true && held.backupId === saved.snapshot) return
-  const id = nextId()
+  const id = run.ownId(nextId())
   const own = tx.findByName('secret', saved.secret) ?? backup.saved.findByName('secret', saved.secret)
   const settings =
     saved.secret === '' ? backup.repository.settings : decodeSettings(own?.spec?.data ?? new Uint8Array())
@@ -168,10 +168,15 @@ function restoreFailure({ source }: VolumeTarget, volume: Volume | undefined): E
   return backupError(`volume ${source} was not restored: ${volume?.moveFailure?.message ?? 'it was removed'}`)
 }
 
-/** Drops the downloads that were not released, and the secrets of all. */
-export function dropDownloads(tx: StoreTx): void {
+/** Drops a run's downloads that were not released, and the secrets of all its downloads. */
+export function dropDownloads(tx: StoreTx, run: RunContext): void {
+  // The ids of a download that an earlier version began name no run.
+  const isOwn = (id: string): boolean => run.owns(id) || run.isOnlyRun(tx)
   for (const volume of tx.list('volume'))
-    if (volume.move?.restore?.isHeld === true && volume.move.phase === 'copying')
+    if (volume.move?.restore?.isHeld === true && volume.move.phase === 'copying' && isOwn(volume.move.id))
       tx.update('volume', { ...volume, move: undefined })
-  for (const secret of tx.list('secret')) if (nameOf(secret).startsWith(RESTORE_SECRET)) tx.remove('secret', secret.id)
+  for (const secret of tx.list('secret')) {
+    const name = nameOf(secret)
+    if (name.startsWith(RESTORE_SECRET) && isOwn(name.slice(RESTORE_SECRET.length))) tx.remove('secret', secret.id)
+  }
 }

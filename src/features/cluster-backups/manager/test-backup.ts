@@ -33,6 +33,7 @@ const STOP_WAIT_MS = 120_000
 
 export async function runTest(run: RunContext): Promise<void> {
   const failed: string[] = []
+  await removeTests(run)
   const error = await run.attempt(async () => {
     const backup = await checkRepository(run)
     for (const stack of run.order.stack === '' ? servicesByStack(backup.saved).keys() : [run.order.stack])
@@ -52,10 +53,12 @@ export async function runTest(run: RunContext): Promise<void> {
 }
 
 async function checkRepository(run: RunContext): Promise<OpenBackup> {
+  await run.onceAlone(locked => {
+    run.progress = 'Checking the repository'
+    return locked.ask('check', { share: `${((backupPlanOf(run.view)?.tests ?? 0) % SHARES) + 1}/${SHARES}` })
+  })
   const repository = run.repository()
   const entry = chooseEntry(run.view, (await repository.ask('list')).entries, run.order)
-  run.progress = 'Checking the repository'
-  await repository.ask('check', { share: `${((backupPlanOf(run.view)?.tests ?? 0) % SHARES) + 1}/${SHARES}` })
   await run.tell(`Testing backup ${shortId(entry.id)} of ${timeText(entry.atMs)}`)
   return openManifest(repository, entry)
 }

@@ -1,5 +1,5 @@
 /** Carries out the leader's calls with restic. A manifest's snapshot has the folder `cluster`, with the files below. */
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { decodeStored, encode, make } from '../../../api/codec/codec.ts'
@@ -12,6 +12,7 @@ import type {
 } from '../../../api/generated/cluster-backups.ts'
 import { badSettings, parseBackupSettings, STATE_KEY_VARIABLE } from '../../../api/swarm/volume/backup-settings.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { createId } from '../../../base/ids.ts'
 import { streamOf } from '../../../base/rpc.ts'
 import { VERSION } from '../../../base/version.ts'
 import type { DaemonDeps } from '../../../daemon/node-feature.ts'
@@ -57,7 +58,7 @@ const VERBS: Readonly<Record<RepositoryVerb, (scope: CallScope) => Answer>> = {
     ])
     return { ids, entries }
   },
-  forget: ({ restic, entry, call, signal }) => forgetEntries(restic, entry.series, call.ids, signal).then(() => ({})),
+  forget: ({ restic, entry, call, signal }) => forgetEntries(restic, entry, call.ids, signal).then(() => ({})),
   check: ({ restic, call, signal }) =>
     retryWhileLocked(restic, () => restic.run(['check', '-q', '--read-data-subset', call.share], signal), signal).then(
       () => ({}),
@@ -89,13 +90,22 @@ async function prepare({ restic, signal }: CallScope): Answer {
   return { entries, isOnSameDisk: await isOnSameDisk(restic) }
 }
 
-/** Gives a call an empty folder beside the images. Only one run is active, so any other folder there is left over. */
+/** The folders of the calls under way. */
+const usedFolders = new Set<string>()
+
+/** Gives a call an empty folder beside the images, and removes those that an earlier daemon has left. */
 async function inFolder(scope: CallScope, work: (scope: CallScope, folder: string) => Answer): Answer {
   const parent = join(scope.deps.live.current.dataRoot, 'swarm', 'backup')
-  const folder = join(parent, scope.call.id)
-  await rm(parent, { recursive: true, force: true, maxRetries: 5 })
-  await mkdir(join(folder, IMAGES_FOLDER), { recursive: true, mode: 0o700 })
-  return work(scope, folder).finally(() => rm(folder, { recursive: true, force: true }))
+  const folder = join(parent, createId(scope.deps.random))
+  usedFolders.add(folder)
+  try {
+    await mkdir(join(folder, IMAGES_FOLDER), { recursive: true, mode: 0o700 })
+    for (const other of (await readdir(parent)).map(name => join(parent, name)))
+      if (!usedFolders.has(other)) await rm(other, { recursive: true, force: true, maxRetries: 5 })
+    return await work(scope, folder)
+  } finally {
+    await rm(folder, { recursive: true, force: true }).finally(() => usedFolders.delete(folder))
+  }
 }
 
 async function save({ deps, restic, call, entry, signal }: CallScope, folder: string): Answer {

@@ -66,10 +66,10 @@ export async function findExpired(
   return (groups ?? []).flatMap(({ remove }) => remove ?? []).map(({ id }) => id)
 }
 
-/** Removes backups, and then the volume snapshots of their series that no other backup uses. */
+/** Removes backups, and then the volume snapshots of their series that no other backup uses, except `kept`. */
 export async function forgetEntries(
   restic: Restic,
-  series: string,
+  { series, snapshots: kept }: BackupEntry,
   ids: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
@@ -78,7 +78,7 @@ export async function forgetEntries(
   await run(['forget', '-q', ...ids])
   const all = await listSnapshots(restic, signal)
   assertForgotten(ids, all)
-  const used = new Set(entriesIn(all).flatMap(({ snapshots }) => snapshots))
+  const used = new Set([...kept, ...entriesIn(all).flatMap(({ snapshots }) => snapshots)])
   const isUnused = (snapshot: Snapshot): boolean =>
     valuesOf(snapshot, 'series')[0]?.endsWith(`/${SNAPSHOT_POOL}`) === true &&
     [...valuesOf(snapshot, 'cluster'), ...valuesOf(snapshot, 'incarnation')].join('.') === series &&

@@ -70,19 +70,24 @@ export class BackupRepositoryClaims {
     const { repository, place: where } = parseBackupSettings(settings)
     const isFolder = where.kind === 'folder'
     const place = `${isFolder ? nodeId : ''} ${repository.replace(/\/+$/, '')}`
-    if ([...this.#jobs].some(([id, other]) => id !== jobId && other.place === place))
-      return make('ClaimBackupResponse', { isBusy: true })
-    this.#jobs.set(jobId, { ...state, place })
+    const last = backups?.job?.mayInit === true ? undefined : backups?.last
+    const expectsRepository = last?.repository === repository && (!isFolder || last.nodeId === nodeId)
+    // A job of the cluster's backups that neither creates nor prunes the repository needs no turn.
+    const { pool, keep } = backups?.job ?? {}
+    if (!(pool === 'cluster' || (pool === 'own' && keep === '' && expectsRepository))) {
+      if ([...this.#jobs].some(([id, other]) => id !== jobId && other.place === place))
+        return make('ClaimBackupResponse', { isBusy: true })
+      this.#jobs.set(jobId, { ...state, place })
+    }
     const live = liveTasksOf(view, volumes)
     const tasks = live.length > 0 ? live : prospectiveTasksOf(view, volumes)
-    const last = backups?.job?.mayInit === true ? undefined : backups?.last
     return make('ClaimBackupResponse', {
       settings,
       clusterId: view.list('cluster')[0]?.id ?? '',
       incarnation: view.cluster()?.incarnations.at(-1),
       services: [...new Set(tasks.flatMap(task => task.serviceAnnotations?.name ?? []))],
       images: [...new Set(tasks.flatMap(task => task.spec?.container?.image ?? []))],
-      expectsRepository: last?.repository === repository && (!isFolder || last.nodeId === nodeId),
+      expectsRepository,
     })
   }
 

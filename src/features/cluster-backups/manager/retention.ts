@@ -1,0 +1,63 @@
+/** Removes this cluster's expired backups. */
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { make } from '../../../api/codec/codec.ts'
+import type { BackupEntry } from '../../../api/generated/cluster-backups.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import { backupError, backupPlanOf, RESULTS, seriesOf, updatePlan } from './records.ts'
+import type { BackupRepository } from './repository-link.ts'
+import type { RunContext } from './run-context.ts'
+
+/** Backups outside the schedule, for each reason and stack: the last few stay, and recent ones up to a limit. */
+const UNSCHEDULED_KEPT = { last: 5, withinMs: 7 * 24 * 3_600_000, max: 50 }
+
+/**
+ * Applies the rules now, or has the runner do so later: beside another run it could remove what a restore reads, or a
+ * snapshot whose manifest is yet to be written. A failure is stored, logged and told.
+ */
+export async function applyRetention(run: RunContext): Promise<void> {
+  run.progress = 'Removing old backups'
+  const message = await run.attempt(async () => {
+    if (!(await run.whileAlone(repository => removeExpired(run, repository)))) return run.deferRetention()
+    await run.update(tx => updatePlan(tx, () => ({ retentionFailure: undefined })))
+  })
+  if (message === '') return
+  const retentionFailure = make('VolumeFailure', { message, atMs: run.nowMs })
+  await run.update(tx => updatePlan(tx, () => ({ retentionFailure })))
+  run.logger.warn('old backups were not removed', { reason: message })
+  await run.tell(`Warning: old backups were not removed: ${message}`)
+}
+
+async function removeExpired(run: RunContext, repository: BackupRepository): Promise<void> {
+  const series = seriesOf(run.view)
+  // The next backup falls back on these snapshots for a volume that fails.
+  const snapshots = run.view.list('volume').flatMap(({ backups }) => backups?.last?.id ?? [])
+  const entry = make('BackupEntry', { series, snapshots })
+  const answer = await repository.ask('expire', { entry, keep: backupPlanOf(run.view)?.keep ?? '' })
+  if (answer.warnings.length > 0) throw backupError(`the list of backups is incomplete: ${answer.warnings.join('; ')}`)
+  const own = answer.entries.filter(each => each.series === series)
+  const ids = expiredIds(run.view, own, answer.ids, run.nowMs)
+  if (ids.length > 0) await repository.ask('forget', { entry, ids })
+}
+
+/**
+ * The last backup that has passed a stack's test stays.
+ * @param entries this cluster's, oldest first
+ * @param scheduled those that `--keep` does not keep
+ */
+export function expiredIds(
+  view: StoreView,
+  entries: readonly BackupEntry[],
+  scheduled: readonly string[],
+  nowMs: number,
+): readonly string[] {
+  const { last, withinMs, max } = UNSCHEDULED_KEPT
+  const unscheduled = groupBy(
+    entries.filter(({ reason }) => reason !== 'scheduled'),
+    ({ reason, isWhole, stacks, failures }) => `${reason} ${isWhole ? '' : stacks.join()} ${failures > 0}`,
+  )
+  const old = [...unscheduled.values()].flatMap(alike =>
+    alike.slice(0, -last).filter(({ atMs }, at) => atMs < nowMs - withinMs || at < alike.length - max),
+  )
+  const tested = RESULTS.list(view).map(({ value }) => value.testedId)
+  return [...scheduled, ...old.map(({ id }) => id)].filter(id => !tested.includes(id))
+}
