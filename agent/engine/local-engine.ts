@@ -140,6 +140,8 @@ export interface LocalEngine extends Engine {
   readonly keptLogs: KeptLogs
   /** The cgroup that a container has or will have, by its full id. */
   readonly cgroupOf: (containerId: string) => string | undefined
+  /** For a freeze that the container's record does not show. Disposal resumes the checks. */
+  readonly suspendHealthChecks: (containerId: string) => Disposable | undefined
   /** Managed plugins. `plugins.enabled` finds those of a capability. */
   readonly plugins: LocalPlugins
   readonly eventLog: EventLog
@@ -201,6 +203,10 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     cgroupOf: id => {
       const container = table.all().find(({ record }) => record.id === id)
       return container === undefined ? undefined : runner.cgroupPath(container)
+    },
+    suspendHealthChecks: id => {
+      const container = table.all().find(({ record }) => record.id === id)
+      return container === undefined ? undefined : parts.health.suspend(container)
     },
     staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher, volumes.index),
     imageStore: images,

@@ -84,7 +84,7 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
   const processes = createProcesses(options, stores, logs)
   const parts = { ...stores, networking, logs, roots, namespaces, processes }
   const runner = createRunner(options, parts)
-  const { execs, lifecycle } = createLifecycle(options, parts, runner)
+  const { execs, lifecycle, health } = createLifecycle(options, parts, runner)
   const runtimeNames = [
     runtimes.standard.name,
     ...[...runtimes.byName.keys()].filter(name => name !== runtimes.standard.name),
@@ -114,6 +114,7 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
     runner,
     execs,
     lifecycle,
+    health,
     runtimeNames,
     files,
     containers,
@@ -182,7 +183,7 @@ function createLifecycle(
   options: LocalEngineOptions,
   deps: Deps,
   runner: ContainerRunner,
-): { readonly execs: LocalExecs; readonly lifecycle: Lifecycle } {
+): { readonly execs: LocalExecs; readonly lifecycle: Lifecycle; readonly health: HealthMonitor } {
   const { kernel, clock, random, logger } = options
   const { table, launcher, tasks, logs, volumes, snapshotter, events, images } = deps
   const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
@@ -228,7 +229,7 @@ function createLifecycle(
         })
     },
   })
-  return { execs, lifecycle }
+  return { execs, lifecycle, health }
 }
 
 function factsOf(options: LocalEngineOptions, { mapped }: Deps, runtimeNames: readonly string[]): () => HostFacts {

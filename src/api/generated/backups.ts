@@ -70,10 +70,12 @@ export interface BackupSearch {
 
 export interface WatchSearchesRequest {}
 
+/** warnings: why backups may be missing from the list. */
 export interface AnswerSearchRequest {
   readonly id: string
   readonly backups: readonly Backup[]
   readonly error?: BackupError
+  readonly warnings: readonly string[]
 }
 
 export interface AnswerSearchResponse {}
@@ -118,9 +120,10 @@ export interface FindBackupsRequest {
   readonly repository?: RepositoryRef
 }
 
-/** backups: oldest first. */
+/** backups: oldest first. warnings: why some may be missing. */
 export interface FindBackupsResponse {
   readonly backups: readonly Backup[]
+  readonly warnings: readonly string[]
 }
 
 /**

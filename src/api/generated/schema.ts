@@ -918,6 +918,11 @@ export const SCHEMA = {
         "error": {
          "type": "BackupError",
          "id": 3
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
         }
        }
       },
@@ -1009,6 +1014,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "Backup",
          "id": 1
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
         }
        }
       },

@@ -3,6 +3,7 @@ import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 const DETAIL_LENGTH_MAX = 400
+const WARNINGS_MAX = 3
 const DISK_FULL = anyOfPatterns(
   'no space left on device|quota ?exceeded|insufficient storage|storage backend has reached|cap exceeded',
   // OpenSSH reports a full disk or an exceeded quota only with this generic message.
@@ -31,6 +32,8 @@ const NO_REPOSITORY_PATTERN =
 const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
 /** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
 const IGNORED_STDERR_LINES = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
+/** Lines that a command with a full result may print: its retries, and what ssh and its server say. */
+const HARMLESS_STDERR_LINES = /^\w+\(.*?\) (?:returned error, retrying|operation successful after)|^ssh says: |^\s*$/
 
 /** Whether a line of restic's stderr shows a failure that retrying cannot fix. */
 export function isPermanentFailure(line: string, command: string): boolean {
@@ -41,6 +44,14 @@ export function isPermanentFailure(line: string, command: string): boolean {
 /** The operation, such as "Save(<data/1a2b>)", if the line says that restic retries it. */
 export function retriedOperation(line: string): string | undefined {
   return /^(\w+\(.*?\)) returned error, retrying/.exec(line)?.[1]
+}
+
+/** Everything unexpected in the stderr of a listing that has succeeded, whatever its words. */
+export function resticWarnings(lines: readonly string[], settings: BackupSettings): readonly string[] {
+  const unexpected = lines.flatMap(unwrapJsonErrors).filter(line => !HARMLESS_STDERR_LINES.test(line))
+  return [...new Set(unexpected.map(line => sanitizeErrorLine(line, settings)))]
+    .slice(0, WARNINGS_MAX)
+    .map(line => `restic cannot list all backups in ${settings.repository}: ${line}`)
 }
 
 /** Converts restic's stderr into a ShoalError. */
@@ -135,7 +146,7 @@ function sanitizeErrorLine(line: string, { environment }: BackupSettings): strin
   return ['AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'HTTPS_PROXY', 'HTTP_PROXY']
     .flatMap(name => environment[name] || [])
     .reduce((text, secret) => text.replaceAll(secret, '***'), line)
-    .replace(/^(?:Fatal: |.* returned error, retrying after \S+ )+/, '')
+    .replace(/^(?:Fatal: |ssh says: |.* returned error, retrying after \S+ )+/, '')
     .trim()
     .slice(0, DETAIL_LENGTH_MAX)
 }

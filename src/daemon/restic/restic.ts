@@ -1,13 +1,15 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, readlinkSync } from 'node:fs'
 import { mkdir, stat } from 'node:fs/promises'
+import { hostname } from 'node:os'
 import { Readable } from 'node:stream'
 import { whyTooOld } from '../../../agent/kernel/host-programs.ts'
 import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { BackupSettings } from '../../api/swarm/volume/backup-settings.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
-import { parseProcStat } from '../../base/text/proc-stat.ts'
 import { proxyUnlessPrivate, type Proxies } from '../../system/proxy-rules.ts'
+import { sha256Hex } from '../../system/sha256.ts'
 import { TEXT as PREPARE_SCRIPT } from './prepare-stage.sh.js'
 import {
   isPermanentFailure,
@@ -16,6 +18,7 @@ import {
   retriedOperation,
   unreachableError,
 } from './restic-errors.ts'
+import { readProcessUsage, watchForStall, type Usage } from './stall-watch.ts'
 
 const LOCK_RETRY_MS = 3_000
 export const LOCKED_ERROR_CODE = 'backup-repository-locked'
@@ -23,13 +26,21 @@ const SIGINT = 2
 const SIGKILL = 9
 /** Time for restic to remove its lock after SIGINT. */
 const STOP_GRACE_MS = 3_000
+const KILL_WAIT_MS = 10_000
 const OUTPUT_BYTES_MAX = 64 * 2 ** 20
 const ERROR_LINES_MAX = 100
 const LINE_LENGTH_MAX = 64 * 1024
-/** restic counts as stalled if it reads fewer bytes and uses fewer CPU ticks than this within the stall timeout. */
-const STALL_USAGE_THRESHOLD = { bytes: 16 * 1024, ticks: 30 }
 /** Multiplies the stall timeout for repositories in a local folder: a healthy disk may take minutes to flush. */
 const LOCAL_STALL_TIMEOUT_FACTOR = 10
+/** What restic's commands do, for the error of a stall. */
+const PHASES: Readonly<Record<string, string>> = {
+  backup: 'the upload',
+  restore: 'the download',
+  dump: 'the download',
+  snapshots: 'the listing',
+  forget: 'the removal of old backups',
+  prune: 'the removal of old backups',
+}
 
 interface ResticTimeouts {
   /** restic is stopped when one operation has failed for this long; it would go on for 1 to 15 minutes. */
@@ -60,6 +71,13 @@ interface ResticRunOptions extends ResticWorkdirContents {
   readonly allowsIncomplete?: boolean
 }
 
+interface ResticResult {
+  readonly code: number
+  readonly stdout: Buffer
+  /** The last lines. */
+  readonly stderr: readonly string[]
+}
+
 /** Runs restic against one repository, and stops it early when it stalls or keeps retrying. */
 export class Restic {
   /** The dependencies for running restic on this machine. The repository's server is in `settings`. */
@@ -73,11 +91,7 @@ export class Restic {
   }
 
   /** Runs one restic command. @throws ShoalError as resticError() */
-  async run(
-    args: readonly string[],
-    signal: AbortSignal,
-    options: ResticRunOptions = {},
-  ): Promise<{ readonly code: number; readonly stdout: Buffer }> {
+  async run(args: readonly string[], signal: AbortSignal, options: ResticRunOptions = {}): Promise<ResticResult> {
     const { processes, clock, folders, program } = this.host
     const { restoreMs } = this.host.limits
     const usesRestoreTimeout = args[0] === 'restore' && restoreMs !== undefined
@@ -88,7 +102,7 @@ export class Restic {
     const { argv, env, input } = resticCommand(program, folders, this.settings, args, options)
     const proxy = await this.#proxy()
     signal.throwIfAborted()
-    const watchdog = new ResticWatchdog({ ...this.host, limits }, this.settings)
+    const watchdog = new ResticWatchdog({ ...this.host, limits }, this.settings, args[0] ?? '')
     const errors: string[] = []
     const output: Uint8Array[] = []
     const firstFailureMsByOperation = new Map<string, number>()
@@ -112,16 +126,20 @@ export class Restic {
     const onAbort = (): void => watchdog.stop(signal.reason as Error)
     signal.addEventListener('abort', onAbort)
     try {
-      const { code } = await processes.run(argv, {
+      const onStdout = options.onLine === undefined ? keepOutput : splitLines(options.onLine)
+      const onStderr = splitLines(onErrorLine)
+      const running = processes.run(argv, {
         env: { ...proxy, ...env },
         input: Readable.from([input]),
         onSpawn: pid => watchdog.start(pid),
-        onStdout: options.onLine === undefined ? keepOutput : splitLines(options.onLine),
-        onStderr: splitLines(onErrorLine),
+        onStdout: chunk => onStdout(watchdog.notePrinted(chunk)),
+        onStderr: chunk => onStderr(watchdog.notePrinted(chunk)),
       })
+      const { code } = await abortable(running, watchdog.abandoned)
+      onStderr(Buffer.from('\n'))
       if (watchdog.reason !== undefined) throw watchdog.reason
       if (code !== 0 && !(code === 3 && options.allowsIncomplete === true)) throw resticError(errors, this.settings)
-      return { code, stdout: Buffer.concat(output) }
+      return { code, stdout: Buffer.concat(output), stderr: errors }
     } finally {
       signal.removeEventListener('abort', onAbort)
       watchdog.end()
@@ -168,13 +186,18 @@ export async function restoreSnapshot(
   volumes: ReadonlyMap<string, string>,
   signal: AbortSignal,
 ): Promise<void> {
-  const run = (...more: string[]): Promise<unknown> =>
-    restic.run(['restore', '-q', '--target', '.', ...more, ...args], signal, { volumes, isWritable: true })
-  if (await readsOnlyWithoutLock(restic, signal)) return void (await run('--no-lock'))
-  await retryWhileLocked(restic, () => run(), signal).catch((error: unknown) => {
-    if (!hasCode(error, LOCKED_ERROR_CODE)) throw error
-    return run('--no-lock')
-  })
+  const run = (stop: AbortSignal, ...more: string[]): Promise<unknown> =>
+    restic.run(['restore', '-q', '--target', '.', ...more, ...args], stop, { volumes, isWritable: true })
+  // The trial runs beside the restore, since each start of restic takes half a second to derive its key.
+  const refused = new AbortController()
+  const stop = AbortSignal.any([signal, refused.signal])
+  const [locked] = await Promise.allSettled([
+    retryWhileLocked(restic, () => run(stop), stop),
+    readsOnlyWithoutLock(restic, signal).then(isRefused => isRefused && refused.abort(new Error('no lock'))),
+  ])
+  if (locked.status === 'fulfilled') return
+  if (!refused.signal.aborted && !hasCode(locked.reason, LOCKED_ERROR_CODE)) throw locked.reason
+  await run(signal, '--no-lock')
 }
 
 /**
@@ -191,75 +214,71 @@ async function readsOnlyWithoutLock(restic: Restic, signal: AbortSignal): Promis
   return !(await succeeds(retryWhileLocked(restic, () => read(), signal))) && succeeds(read('--no-lock'))
 }
 
-/** Newer versions of `restic forget` succeed though the server has refused to delete. */
-export function assertForgotten(ids: readonly string[], remaining: readonly { readonly id: string }[]): void {
-  const kept = ids.find(id => remaining.some(each => each.id.startsWith(id)))
-  if (kept !== undefined)
-    throw resticFailedError(`snapshot ${kept.slice(0, 8)} is still there; check that the key may delete`)
-}
-
 /** Whether the repository is a folder on the file system of this host's data, and so would be lost with it. */
 export async function isOnSameDisk({ settings, host }: Restic): Promise<boolean> {
   if (settings.place.kind !== 'folder') return false
   return (await stat(settings.repository.replace(/^local:/, ''))).dev === (await stat(host.folders.cache)).dev
 }
 
-/** Stops a restic process on request, or when it shows no I/O and no CPU activity. */
+/** Stops a restic process on request, or when it has stalled. */
 class ResticWatchdog {
   reason: Error | undefined
   readonly #deps: ResticDeps
   readonly #settings: BackupSettings
+  readonly #command: string
+  readonly #abandon = new AbortController()
   #pid: number | undefined
+  #printedBytes = 0
+  #watch: Disposable | undefined
   #timer: Timer | undefined
 
-  constructor(host: ResticDeps, settings: BackupSettings) {
+  constructor(host: ResticDeps, settings: BackupSettings, command: string) {
     this.#deps = host
     this.#settings = settings
+    this.#command = command
+  }
+
+  /** Aborts if the process outlives SIGKILL, as it does on a disk that hangs. */
+  get abandoned(): AbortSignal {
+    return this.#abandon.signal
   }
 
   start(pid: number): void {
     this.#pid = pid
     const { clock, limits } = this.#deps
     const stallMs = limits.stallMs * (this.#settings.place.kind === 'folder' ? LOCAL_STALL_TIMEOUT_FACTOR : 1)
-    const checks = 6
-    const samples = [readProcessUsage(pid)]
-    const check = (): void => {
-      const now = readProcessUsage(pid)
-      const then = samples.push(now) > checks ? samples.shift() : undefined
-      if (
-        now &&
-        then &&
-        now.bytes - then.bytes < STALL_USAGE_THRESHOLD.bytes &&
-        now.ticks - then.ticks < STALL_USAGE_THRESHOLD.ticks
-      )
-        this.stop(unreachableError(this.#settings, `it has not answered for ${stallMs / 1000} s`))
-      else this.#timer = clock.after(stallMs / checks, check)
+    const measure = (): Usage | undefined => {
+      const usage = readProcessUsage(pid)
+      return usage && { ...usage, bytes: usage.bytes - this.#printedBytes }
     }
-    this.#timer = clock.after(stallMs / checks, check)
+    const phase = PHASES[this.#command] ?? `restic ${this.#command}`
+    this.#watch = watchForStall(clock, stallMs, measure, idleMs =>
+      this.stop(unreachableError(this.#settings, `${phase} has made no progress for ${Math.round(idleMs / 1000)} s`)),
+    )
+  }
+
+  /** Keeps restic's own messages from counting as progress. */
+  notePrinted(chunk: Uint8Array): Uint8Array {
+    this.#printedBytes += chunk.length
+    return chunk
   }
 
   stop(reason: Error): void {
     const pid = this.#pid
     if (this.reason !== undefined || pid === undefined) return
+    const { clock, processes } = this.#deps
     this.reason = reason
-    this.#timer?.cancel()
-    this.#deps.processes.kill(pid, SIGINT)
-    this.#timer = this.#deps.clock.after(STOP_GRACE_MS, () => this.#deps.processes.kill(pid, SIGKILL))
+    this.end()
+    processes.kill(pid, SIGINT)
+    this.#timer = clock.after(STOP_GRACE_MS, () => {
+      processes.kill(pid, SIGKILL)
+      this.#timer = clock.after(KILL_WAIT_MS, () => this.#abandon.abort(reason))
+    })
   }
 
   end(): void {
+    this.#watch?.[Symbol.dispose]()
     this.#timer?.cancel()
-  }
-}
-
-/** Bytes that a process has read from files and sockets, and its processor time; see proc(5). */
-function readProcessUsage(pid: number): { readonly bytes: number; readonly ticks: number } | undefined {
-  try {
-    const { cpuTicks } = parseProcStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))
-    const bytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
-    return { bytes, ticks: cpuTicks }
-  } catch {
-    return undefined // The process has exited, or the kernel has no I/O accounting.
   }
 }
 
@@ -288,6 +307,8 @@ interface ResticWorkdirContents {
    * let one snapshot hold several volumes, and keep each folder's owner and mode, which restic omits for the root.
    */
   readonly volumes?: ReadonlyMap<string, string>
+  /** Folders that cover others within the volumes, outer ones first: real paths, by the path that each one covers. */
+  readonly layers?: ReadonlyMap<string, string> | undefined
   readonly isWritable?: boolean
   readonly sparseList?: Uint8Array
 }
@@ -314,7 +335,7 @@ const SSH_OPTIONS = [
 ]
 
 /**
- * Builds the command that runs restic in its own mount namespace. Each wrapper execs the next, so the pid ends up being
+ * Builds the command that runs restic in namespaces of its own. Each wrapper execs the next, so the pid ends up being
  * restic's. The process is killed when the daemon dies.
  */
 function resticCommand(
@@ -330,22 +351,24 @@ function resticCommand(
     known_hosts: settings.knownHosts,
     ca: settings.caCertificate,
     // Capture ssh's stderr directly: restic may exit before forwarding the last line, which names the cause.
-    ssh: 'exec ssh "$@" 2>&3',
+    // The prefix tells a server's banner from a warning of restic.
+    ssh: 'mkfifo .settings/$$; sed "s/^/ssh says: /" <.settings/$$ >&3 2>&3 & exec ssh "$@" 2>.settings/$$',
   }
   const lines = Object.entries(files).map(([name, text]) => `${name} ${Buffer.from(`${text}\n`).toString('base64')}\n`)
   return {
     argv: [
-      ...['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--propagation', 'slave'],
+      ...['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--uts', '--propagation', 'slave'],
       ...[
         'sh',
         '-c',
         PREPARE_SCRIPT,
         'sh',
         folders.stage,
+        lockHostname(),
         workdirContents.isWritable === true ? 'rw' : 'ro',
         SPARSE_LIST_FILE_NAME,
       ],
-      ...[...(workdirContents.volumes ?? [])].flat(),
+      ...[...(workdirContents.volumes ?? []), ...(workdirContents.layers ?? [])].flat(),
       ...['--', program, '--cleanup-cache', ...connectionOptions(settings), ...args],
     ],
     env: {
@@ -359,6 +382,15 @@ function resticCommand(
     },
     input: Buffer.concat([Buffer.from(`${lines.join('')}\n`), workdirContents.sparseList ?? Buffer.alloc(0)]),
   }
+}
+
+/**
+ * The host name in restic's locks. restic takes a lock for dead if it has this name, and its process does not exist
+ * here. So the name stands for one set of process ids, which neither a host of the same name nor a clone shares.
+ */
+function lockHostname(): string {
+  const processIds = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8') + readlinkSync('/proc/self/ns/pid')
+  return `${hostname().slice(0, 50)}-${sha256Hex(processIds).slice(0, 12)}`
 }
 
 function connectionOptions({ place, caCertificate }: BackupSettings): readonly string[] {

@@ -37,6 +37,8 @@ export interface BackupJson {
   readonly Services: readonly string[]
   readonly Images: readonly string[]
   readonly Size: number
+  /** Why the list that has this backup may lack others. */
+  readonly Warnings?: readonly string[]
 }
 
 export interface RestorePlanJson {

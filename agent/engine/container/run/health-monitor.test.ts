@@ -86,3 +86,33 @@ test('a health check that times out counts as failed, and its log keeps the outp
   ended.abort(new Error('ended'))
   await running
 })
+
+test('no check starts during a freeze, and one that a freeze interrupts does not count', async () => {
+  const clock = new FakeClock()
+  const container = new Container(
+    RECORD,
+    async () => undefined,
+    () => undefined,
+  )
+  let probes = 0
+  const monitor = new HealthMonitor({
+    clock,
+    probe: async () => {
+      probes++
+      await clock.sleep(500)
+      return { exitCode: 1, output: 'cannot exec in a paused container' }
+    },
+    publish: () => undefined,
+  })
+  const ended = new AbortController()
+  const running = monitor.run(container, ended.signal)
+  await clock.advance(1000)
+  const suspension = monitor.suspend(container)
+  for (let step = 0; step < 20; step++) await clock.advance(500)
+  assert.deepEqual([probes, container.state.health?.Status], [1, undefined])
+  suspension[Symbol.dispose]()
+  for (let step = 0; step < 2; step++) await clock.advance(500)
+  assert.deepEqual([probes, container.state.health?.Status], [2, 'unhealthy'])
+  ended.abort(new Error('ended'))
+  await running
+})

@@ -18,12 +18,36 @@ export interface HealthMonitorOptions {
   readonly onCheck?: ((failed: boolean) => void) | undefined
 }
 
+/** The times at which Shoal itself has frozen a container. */
+interface Suspensions {
+  begun: number
+  open: number
+  /** Of those that have ended. */
+  totalMs: number
+}
+
 /** Runs the health checks of running containers. */
 export class HealthMonitor {
   readonly #options: HealthMonitorOptions
+  readonly #suspensions = new WeakMap<Container, Suspensions>()
 
   constructor(options: HealthMonitorOptions) {
     this.#options = options
+  }
+
+  /** Until disposal no check starts, none that is under way counts, and the start period stands still. */
+  suspend(container: Container): Disposable {
+    const { clock } = this.#options
+    const suspensions = this.#suspensionsOf(container)
+    const startMs = clock.monotonicMs()
+    suspensions.begun++
+    suspensions.open++
+    return {
+      [Symbol.dispose]: () => {
+        suspensions.open--
+        suspensions.totalMs += clock.monotonicMs() - startMs
+      },
+    }
   }
 
   /** Runs checks until the signal aborts at the end of the run. */
@@ -32,18 +56,28 @@ export class HealthMonitor {
     const plan = healthPlan(config.Healthcheck, config.Shell)
     if (plan === undefined) return
     const { clock } = this.#options
-    const startMs = clock.monotonicMs()
+    const suspensions = this.#suspensionsOf(container)
+    const startMs = clock.monotonicMs() - suspensions.totalMs
+    const sinceStartMs = (): number => clock.monotonicMs() - suspensions.totalMs - startMs
     while (true) {
       try {
-        await clock.sleep(nextProbeMs(container.state.health ?? STARTING, plan, clock.monotonicMs() - startMs), signal)
+        await clock.sleep(nextProbeMs(container.state.health ?? STARTING, plan, sinceStartMs()), signal)
       } catch {
         return // Only the end of the run interrupts the sleep.
       }
-      if (container.state.status !== 'running') continue
+      if (container.state.status !== 'running' || suspensions.open > 0) continue
+      const { begun } = suspensions
       const result = await this.#probe(container, plan, signal)
+      if (suspensions.begun !== begun) continue
       this.#options.onCheck?.(result.ExitCode !== 0)
-      if (!signal.aborted) await this.#record(container, result, plan, clock.monotonicMs() - startMs)
+      if (!signal.aborted) await this.#record(container, result, plan, sinceStartMs())
     }
+  }
+
+  #suspensionsOf(container: Container): Suspensions {
+    const suspensions = this.#suspensions.get(container) ?? { begun: 0, open: 0, totalMs: 0 }
+    this.#suspensions.set(container, suspensions)
+    return suspensions
   }
 
   async #probe(container: Container, plan: HealthPlan, signal: AbortSignal): Promise<HealthcheckResult> {

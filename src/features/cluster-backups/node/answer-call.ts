@@ -46,17 +46,18 @@ interface CallScope {
 type Answer = Promise<Partial<RepositoryAnswer>>
 
 const VERBS: Readonly<Record<RepositoryVerb, (scope: CallScope) => Answer>> = {
-  list: async ({ restic, signal }) => ({ entries: await listEntries(restic, signal) }),
+  list: ({ restic, signal }) => listEntries(restic, signal),
   prepare,
   save: scope => inFolder(scope, save),
   load,
   fetch: scope => inFolder(scope, fetchImages),
   expire: async ({ restic, entry, call, signal }) => {
-    const [ids, entries] = await Promise.all([
+    const [expired, list] = await Promise.all([
       findExpired(restic, entry.series, call.keep, signal),
       listEntries(restic, signal),
     ])
-    return { ids, entries }
+    const warnings = [...new Set([...list.warnings, ...expired.warnings])]
+    return { ...list, ids: warnings.length === 0 ? expired.ids : [], warnings }
   },
   forget: ({ restic, entry, call, signal }) => forgetEntries(restic, entry, call.ids, signal).then(() => ({})),
   check: ({ restic, call, signal }) =>
@@ -82,12 +83,12 @@ export function answerCall(deps: DaemonDeps, call: RepositoryCall, signal: Abort
 }
 
 async function prepare({ restic, signal }: CallScope): Answer {
-  const entries = await listEntries(restic, signal).catch(async (error: unknown) => {
+  const list = await listEntries(restic, signal).catch(async (error: unknown) => {
     if (!hasCode(error, 'no-backup-repository')) throw error
     await restic.run(['init', '-q'], signal)
-    return []
+    return {}
   })
-  return { entries, isOnSameDisk: await isOnSameDisk(restic) }
+  return { ...list, isOnSameDisk: await isOnSameDisk(restic) }
 }
 
 /** The folders of the calls under way. */

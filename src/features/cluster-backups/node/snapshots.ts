@@ -1,20 +1,19 @@
 /** How the cluster's backups appear among the snapshots of a restic repository. */
-import type { BackupEntry, BackupReason } from '../../../api/generated/cluster-backups.ts'
+import type { BackupEntry, BackupReason, RepositoryAnswer } from '../../../api/generated/cluster-backups.ts'
 import { keepOptions } from '../../../api/swarm/volume/volume-labels.ts'
-import { assertForgotten, Restic, retryWhileLocked } from '../../../daemon/restic/restic.ts'
+import {
+  assertComplete,
+  assertForgotten,
+  listSnapshots,
+  type ResticSnapshot,
+} from '../../../daemon/restic/list-snapshots.ts'
+import { resticWarnings } from '../../../daemon/restic/restic-errors.ts'
+import { Restic, retryWhileLocked } from '../../../daemon/restic/restic.ts'
 import { SNAPSHOT_POOL } from '../model.ts'
 
 /** Volume snapshots are tagged `shoal`, so earlier versions overlook these. */
 const MANIFEST_TAG = 'shoal-cluster'
 const REASONS: readonly BackupReason[] = ['manual', 'scheduled', 'deployment', 'restore']
-
-/** A snapshot as `restic snapshots --json` prints it. original: its id before its tags were changed. */
-interface Snapshot {
-  readonly id: string
-  readonly original?: string
-  readonly time: string
-  readonly tags?: readonly string[]
-}
 
 export function entryTags({
   series,
@@ -38,8 +37,12 @@ export function entryTags({
 }
 
 /** Oldest first. */
-export async function listEntries(restic: Restic, signal: AbortSignal): Promise<readonly BackupEntry[]> {
-  return entriesIn(await listSnapshots(restic, signal))
+export async function listEntries(
+  restic: Restic,
+  signal: AbortSignal,
+): Promise<Pick<RepositoryAnswer, 'entries' | 'warnings'>> {
+  const { snapshots, warnings } = await listSnapshots(restic, [], signal)
+  return { entries: entriesIn(snapshots), warnings }
 }
 
 /** The scheduled backups of a series that the rules do not keep. */
@@ -48,7 +51,7 @@ export async function findExpired(
   series: string,
   keep: string,
   signal: AbortSignal,
-): Promise<readonly string[]> {
+): Promise<Pick<RepositoryAnswer, 'ids' | 'warnings'>> {
   const args = [
     'forget',
     '--dry-run',
@@ -59,11 +62,12 @@ export async function findExpired(
     '--tag',
     `${MANIFEST_TAG},series=${series},reason=scheduled`,
   ]
-  const { stdout } = await restic.run([...args, ...(keepOptions(keep) ?? [])], signal)
+  const { stdout, stderr } = await restic.run([...args, ...(keepOptions(keep) ?? [])], signal)
   const groups = JSON.parse(stdout.toString().trim() || 'null') as
-    | readonly { readonly remove: readonly Snapshot[] | null }[]
+    | readonly { readonly remove: readonly ResticSnapshot[] | null }[]
     | null
-  return (groups ?? []).flatMap(({ remove }) => remove ?? []).map(({ id }) => id)
+  const ids = (groups ?? []).flatMap(({ remove }) => remove ?? []).map(({ id }) => id)
+  return { ids, warnings: resticWarnings(stderr, restic.settings) }
 }
 
 /** Removes backups, and then the volume snapshots of their series that no other backup uses, except `kept`. */
@@ -75,11 +79,13 @@ export async function forgetEntries(
 ): Promise<void> {
   const run = (args: readonly string[]): Promise<unknown> =>
     retryWhileLocked(restic, () => restic.run(args, signal), signal)
+  assertComplete(await listSnapshots(restic, [], signal))
   await run(['forget', '-q', ...ids])
-  const all = await listSnapshots(restic, signal)
-  assertForgotten(ids, all)
+  const remaining = await listSnapshots(restic, [], signal)
+  assertForgotten(ids, remaining)
+  const all = remaining.snapshots
   const used = new Set([...kept, ...entriesIn(all).flatMap(({ snapshots }) => snapshots)])
-  const isUnused = (snapshot: Snapshot): boolean =>
+  const isUnused = (snapshot: ResticSnapshot): boolean =>
     valuesOf(snapshot, 'series')[0]?.endsWith(`/${SNAPSHOT_POOL}`) === true &&
     [...valuesOf(snapshot, 'cluster'), ...valuesOf(snapshot, 'incarnation')].join('.') === series &&
     !used.has(snapshot.id) &&
@@ -88,12 +94,7 @@ export async function forgetEntries(
   await run(unused.length > 0 ? ['forget', '-q', '--prune', ...unused] : ['prune', '-q'])
 }
 
-async function listSnapshots(restic: Restic, signal: AbortSignal): Promise<readonly Snapshot[]> {
-  const { stdout } = await restic.run(['snapshots', '--no-lock', '--json'], signal)
-  return (JSON.parse(stdout.toString()) as Snapshot[] | null) ?? []
-}
-
-function entriesIn(snapshots: readonly Snapshot[]): readonly BackupEntry[] {
+function entriesIn(snapshots: readonly ResticSnapshot[]): readonly BackupEntry[] {
   return snapshots
     .filter(({ tags }) => tags?.includes(MANIFEST_TAG))
     .map(snapshot => {
@@ -111,9 +112,8 @@ function entriesIn(snapshots: readonly Snapshot[]): readonly BackupEntry[] {
         failures: countOf('failures'),
       }
     })
-    .sort((a, b) => a.atMs - b.atMs)
 }
 
-function valuesOf({ tags = [] }: Snapshot, key: string): readonly string[] {
+function valuesOf({ tags = [] }: ResticSnapshot, key: string): readonly string[] {
   return tags.filter(tag => tag.startsWith(`${key}=`)).map(tag => tag.slice(key.length + 1))
 }

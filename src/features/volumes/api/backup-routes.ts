@@ -64,8 +64,10 @@ export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly Rule
     // The search is a POST because the repository settings contain a passphrase.
     ruledRoute('POST', '/shoal/backups/search', ADMIN, async request => {
       const { Volume: name = '', Node: node = '', ...body } = await request.json<FindBackupsJson>(FIND_BODY)
-      const { backups } = await backend.find({ name, node, ...repositoryFields(body) }, request.signal)
-      return json(backups.map(backupJson))
+      const { backups, warnings } = await backend.find({ name, node, ...repositoryFields(body) }, request.signal)
+      return json(
+        backups.map(backup => ({ ...backupJson(backup), ...(warnings.length > 0 && { Warnings: warnings }) })),
+      )
     }),
     ruledRoute('POST', '/shoal/volumes/{name}/backup', admin('volume backup'), async request => {
       const { Keep: keep = '', Init: mayInit = false, ...body } = await request.json<StartBackupJson>(START_BODY)

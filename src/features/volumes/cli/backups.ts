@@ -1,5 +1,5 @@
 import { humanSize } from '../../../base/human-size.ts'
-import { print } from '../../../cli/cli-context.ts'
+import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../../cli/output/list.ts'
@@ -26,6 +26,7 @@ export const VOLUME_BACKUPS = command({
       Node: flags.node,
     }
     const backups = await context.api().post('/shoal/backups/search', body)
+    for (const warning of backups[0]?.Warnings ?? []) printError(context, `Warning: ${warning}`)
     const rows = backups.map(backup => ({
       ID: shortBackupId(backup.ID),
       Time: timeText(Math.floor(Date.parse(backup.Time) / 1000)),

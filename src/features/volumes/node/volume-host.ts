@@ -26,6 +26,8 @@ interface LeaderClient {
   tunnel(transferId: string, signal: AbortSignal): Promise<Duplex>
 }
 
+type FreezeEngine = Pick<LocalEngine, 'cgroupOf' | 'suspendHealthChecks'>
+
 /** The node's services and paths that the sticky volume code depends on. */
 export interface VolumeHost {
   readonly nodeId: string
@@ -34,7 +36,8 @@ export interface VolumeHost {
   readonly volumesFolder: string
   /** A folder below the exec root, for runtime state that does not survive a reboot. */
   readonly runFolder: string
-  readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'cgroupOf' | 'eventLog'>
+  readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'eventLog'> &
+    FreezeEngine
   readonly files: VolumeFiles
   readonly proxies?: Proxies
   readonly kernel: Kernel
@@ -54,7 +57,7 @@ export interface VolumeHost {
 
 /** The part of it that freezes containers. */
 export type FreezeHost = Pick<VolumeHost, 'kernel' | 'runFolder' | 'freezeLocks' | 'clock' | 'logger'> & {
-  readonly engine: Pick<LocalEngine, 'cgroupOf'>
+  readonly engine: FreezeEngine
 }
 
 export interface MountingContainer {

@@ -122,7 +122,7 @@ function Backups({ volume, backup }: Pick<VolumeSummary, 'volume' | 'backup'>): 
   return (
     <Panel title="Backups" side={backup?.Secret && <Button onClick={read}>Read the repository</Button>}>
       <p class="dim" role="status">
-        {found.backups ? '' : (found.text ?? hint)}
+        {found.backups ? found.backups[0]?.Warnings?.join('; ') : (found.text ?? hint)}
       </p>
       {found.backups && (
         <Table label="Backups" columns={['Backup', 'Made', 'On', 'Size']}>

@@ -148,7 +148,7 @@ function testRepositories(program: string): void {
   }
 
   async function backupIds(restic: Restic): Promise<readonly string[]> {
-    return (await findBackups(restic, ALL, signal)).map(({ id }) => id)
+    return (await findBackups(restic, ALL, signal)).backups.map(({ id }) => id)
   }
 
   for (const kind of ['folder', 'sftp', 's3'] as const) {
@@ -156,7 +156,7 @@ function testRepositories(program: string): void {
       const restic = resticFor(place(kind, `odd-${kind}`))
       await assert.rejects(backupIds(restic), { code: 'no-backup-repository' })
       const saved = await save(restic, odd)
-      const [backup] = await findBackups(restic, { volume: 'data', backupId: saved.id.slice(0, 8) }, signal)
+      const [backup] = (await findBackups(restic, { volume: 'data', backupId: saved.id.slice(0, 8) }, signal)).backups
       assert.deepEqual([backup?.atMs, backup?.services, backup?.images], [saved.atMs, ['db'], ['pg:15']])
       const target = join(top, `restored-${kind}`)
       mkdirSync(join(target, 'left-by-an-earlier-attempt'), { recursive: true })
@@ -264,7 +264,7 @@ function testRepositories(program: string): void {
     // A path longer than PATH_MAX makes restic exit with status 3.
     await shell('cd "$1"; for i in $(seq 20); do mkdir "$2"; cd "$2"; done', source, 'd'.repeat(250))
     await assert.rejects(save(restic, source, { keep: 'last=1' }), { code: 'backup-incomplete', message: /"data\/ddd/ })
-    assert.equal((await findSnapshots(restic, [], signal)).length, 2)
+    assert.equal((await findSnapshots(restic, [], signal)).snapshots.length, 2)
 
     // As left by a daemon that died before it had seen restic's exit status.
     const volumes = new Map([['data', bulk]])
@@ -272,7 +272,7 @@ function testRepositories(program: string): void {
     assert.deepEqual(await backupIds(restic), [foreign.id, first.id])
     const last = await save(restic, odd, { keep: 'last=1' })
     assert.deepEqual(
-      (await findSnapshots(restic, [], signal)).map(({ id }) => id),
+      (await findSnapshots(restic, [], signal)).snapshots.map(({ id }) => id),
       [foreign.id, last.id],
     )
   })
@@ -297,9 +297,9 @@ function testRepositories(program: string): void {
 
     await release()
     const last = await save(restic, odd, { keep: 'last=2' })
-    const [kept] = await findBackups(restic, { volume: 'data', backupId: saved.id }, signal)
+    const [kept] = (await findBackups(restic, { volume: 'data', backupId: saved.id }, signal)).backups
     assert.deepEqual(
-      (await findSnapshots(restic, [], signal)).map(({ id, tags }) => [id, tags?.includes('complete')]),
+      (await findSnapshots(restic, [], signal)).snapshots.map(({ id, tags }) => [id, tags?.includes('complete')]),
       [
         [kept?.id, true],
         [last.id, true],
@@ -312,7 +312,7 @@ function testRepositories(program: string): void {
     t.after(() => cable.mend())
     const writer = resticFor(place('folder', 'restoring'))
     await save(writer, bulk)
-    const [backup] = await findBackups(writer, ALL, signal)
+    const [backup] = (await findBackups(writer, ALL, signal)).backups
     const target = join(top, 'restored-slowly')
     mkdirSync(target)
     const reader = resticFor(place('s3', 'restoring'), {
@@ -346,7 +346,7 @@ function testRepositories(program: string): void {
   if (!writesHoles)
     test('a restore that does not fit is refused before it writes', { skip }, async () => {
       const restic = resticFor(place('folder', 'odd-folder'))
-      const [backup] = await findBackups(restic, ALL, signal)
+      const [backup] = (await findBackups(restic, ALL, signal)).backups
       await assert.rejects(restoreBackup(restic, kernel, backup!, new Map([['data', small]]), signal), {
         code: 'backup-no-room',
         message: /needs 98 MiB .* has 8 MiB free; make room, or install restic 0.15/,

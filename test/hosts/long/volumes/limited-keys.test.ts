@@ -102,7 +102,7 @@ async function save(restic: Restic, keep = ''): Promise<SavedBackup> {
 }
 
 async function restore(restic: Restic): Promise<string> {
-  const [backup] = await findBackups(restic, { volume: '', backupId: '' }, signal)
+  const [backup] = (await findBackups(restic, { volume: '', backupId: '' }, signal)).backups
   assert(backup !== undefined)
   const target = mkdtempSync(join(top, 'restored-'))
   await restoreBackup(restic, kernel, backup, new Map([['data', target]]), signal)
@@ -130,7 +130,7 @@ for (const [name, program] of Object.entries({ host: 'restic', newer: NEWER_REST
     test('a key that may not delete saves a backup, and says that retention has failed', async () => {
       const { id, warning } = await save(withKey('appender'), 'last=1')
       assert.match(warning, /old backups were not removed/)
-      assert.equal((await findBackups(withKey('reader'), { volume: 'data', backupId: id }, signal)).length, 1)
+      assert.equal((await findBackups(withKey('reader'), { volume: 'data', backupId: id }, signal)).backups.length, 1)
     })
 
     test('a restore waits for a running prune, also with a key that could not take a lock', async t => {

@@ -67,9 +67,10 @@ export class SimRepository {
       },
       find: async ({ volume, backupId }, signal) => {
         await reach(signal)
-        return [...this.#backups.keys()].filter(
+        const backups = [...this.#backups.keys()].filter(
           ({ id, volumes }) => id.startsWith(backupId) && (volume === '' || volumes.includes(volume)),
         )
+        return { backups, warnings: [] }
       },
       restore: async (backup, folders, signal, isTest) => {
         await reach(signal)

@@ -5,7 +5,6 @@ import type { StoreView } from '../../../../../manager/store/object-store.ts'
 import { isNodeAway } from '../../../../../manager/store/volume-records.ts'
 import type {
   AnswerSearchRequest,
-  Backup,
   BackupSearch,
   BackupStatusResponse,
   CancelBackupRequest,
@@ -74,7 +73,11 @@ export class BackupService implements AsyncDisposable {
     this.#group = new TaskGroup(deps.logger)
     this.reconciler = new BackupReconciler(context().createId)
     this.searches = new BackupSearches(deps.clock)
-    this.newVolumes = new NewVolumeCheck(deps, this.#group, (...args) => this.searches.search(...args))
+    this.newVolumes = new NewVolumeCheck(
+      deps,
+      this.#group,
+      async (...args) => (await this.searches.search(...args)).backups,
+    )
   }
 
   start(): void {
@@ -122,7 +125,7 @@ export class BackupService implements AsyncDisposable {
     const isOwnerUp = owner !== undefined && !isNodeAway(owner)
     const node = findObject(view, 'node', request.node || (isOwnerUp ? owner.id : nodeIdOf(caller)))
     const search = { id: context.createId(), settings, volume: request.name, backupId: '' }
-    return { backups: await this.searches.search(node, search, this.signalOf(caller)) }
+    return this.searches.search(node, search, this.signalOf(caller))
   }
 
   /** Starts a restore. Reads the repository first, so that a wrong passphrase or name changes nothing. */
@@ -133,8 +136,11 @@ export class BackupService implements AsyncDisposable {
     const source = request.source || request.name
     const search = { id: this.#context().createId(), settings, volume: source, backupId: request.backupId }
     const found = await this.searches.search(first.node, search, this.signalOf(caller))
-    const backup = chooseBackup(store.view(), found, request, first.volume)
-    const warnings = restoreWarnings(store.view(), found, backup)
+    const backup = chooseBackup(store.view(), found.backups, request, first.volume)
+    const warnings = [
+      ...found.warnings.map(warning => `a newer backup may exist, since ${warning}`),
+      ...restoreWarnings(store.view(), found.backups, backup),
+    ]
     const context = this.#context()
     const plan = (view: StoreView) => {
       const target = chooseRestoreTarget(view, { ...request, node: first.node.id }, '', context)
@@ -240,7 +246,7 @@ class BackupSearches {
    * Asks the node to list the repository, and waits for the result.
    * @throws the node's error, or ShoalError `backup-refused`
    */
-  async search(node: Node, search: BackupSearch, signal: AbortSignal): Promise<readonly Backup[]> {
+  async search(node: Node, search: BackupSearch, signal: AbortSignal): Promise<FindBackupsResponse> {
     const refused = (why: string): ShoalError =>
       new ShoalError('failed-precondition', 'backup-refused', `node ${hostOf(node)} cannot read the repository: ${why}`)
     if (isNodeAway(node)) throw refused('it is down; name another one with --node')
@@ -256,8 +262,10 @@ class BackupSearches {
     try {
       const answer = await abortable(settled, signal)
       if (answer === undefined) throw refused(`no answer within ${SEARCH_TIMEOUT_MS / 1000} s`)
-      const { error, backups } = answer
-      if (error === undefined) return backups
+      const { error, backups, warnings } = answer
+      // An empty answer would say that there is no backup.
+      if (backups.length === 0 && warnings.length > 0) throw refused(warnings.join('; '))
+      if (error === undefined) return { backups, warnings }
       const kind = ERROR_KINDS.find(each => each === error.kind) ?? 'unknown'
       throw new ShoalError(kind, error.code as ErrorCode, `${error.message} (on node ${hostOf(node)})`)
     } finally {

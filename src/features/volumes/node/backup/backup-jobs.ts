@@ -17,6 +17,7 @@ import { sha256Hex } from '../../../../system/sha256.ts'
 import type { FindJobs, VolumeRecordWaiter, TakeSnapshot, StagingFolders, VolumeJob } from '../job-runner.ts'
 import { containersMounting, type VolumeHost, type MountingContainer } from '../volume-host.ts'
 import type { OpenRepository } from './repository.ts'
+import { assertComplete } from '../../../../daemon/restic/list-snapshots.ts'
 import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
 import type { BackupSource } from './save-backup.ts'
 
@@ -67,11 +68,12 @@ async function runSearch(
   signal: AbortSignal,
 ): Promise<AnswerSearchRequest> {
   try {
-    return { id: search.id, backups: (await open(search.settings).find(search, signal)).slice(-LISTED_BACKUPS_MAX) }
+    const { backups, warnings } = await open(search.settings).find(search, signal)
+    return { id: search.id, backups: backups.slice(-LISTED_BACKUPS_MAX), warnings }
   } catch (error) {
     signal.throwIfAborted()
     const { kind, code, message } = error instanceof ShoalError ? error : resticFailedError(messageOf(error))
-    return { id: search.id, backups: [], error: { kind, code, message } }
+    return { id: search.id, backups: [], warnings: [], error: { kind, code, message } }
   }
 }
 
@@ -219,7 +221,9 @@ async function restoreIntoStagingFolders(
   const { backupId = '', names = {}, isTest } = move.restore ?? {}
   const { settings } = await acquireRepository(deps, move.id, signal)
   const repository = deps.open(settings)
-  const [backup] = await repository.find({ volume: '', backupId }, signal)
+  const found = await repository.find({ volume: '', backupId }, signal)
+  const [backup] = found.backups
+  if (backup === undefined) assertComplete(found)
   if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
     throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
   const folders = new Map<string, string>()

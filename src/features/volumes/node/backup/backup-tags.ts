@@ -1,5 +1,6 @@
 import type { Backup } from '../../../../api/generated/backups.ts'
 import type { ReplicaHostname } from '../../../../api/generated/objects.ts'
+import { listSnapshots, type ResticSnapshot, type SnapshotList } from '../../../../daemon/restic/list-snapshots.ts'
 import type { Restic } from '../../../../daemon/restic/restic.ts'
 
 /**
@@ -16,14 +17,9 @@ export const RECEIPT_TAG_PREFIX = 'confirms='
 /** Validates volume names read from snapshot tags, since they are used in paths and patterns. */
 const VOLUME_NAME_PATTERN = /^[a-zA-Z0-9][\w.-]*$/
 
-/** A snapshot as `restic snapshots --json` prints it. */
-interface ResticSnapshot {
-  readonly id: string
-  /** The snapshot's id before its tags were changed. */
-  readonly original?: string
-  readonly time: string
-  readonly hostname?: string
-  readonly tags?: readonly string[]
+export interface FoundBackups extends Pick<SnapshotList, 'warnings'> {
+  /** Oldest first. */
+  readonly backups: readonly Backup[]
 }
 
 export function tagsOf(backup: Omit<Backup, 'id' | 'atMs' | 'hostname'>): readonly string[] {
@@ -75,16 +71,9 @@ function replicaInTag(text: string): readonly ReplicaHostname[] {
   return isValid ? [{ service, slot: Number(slot), target, hostname }] : []
 }
 
-/** Shoal's snapshots that have all of `tags`, oldest first. Takes no lock, so it works with a full repository. */
-export async function findSnapshots(
-  restic: Restic,
-  tags: readonly string[],
-  signal: AbortSignal,
-): Promise<readonly ResticSnapshot[]> {
-  const args = ['snapshots', '--no-lock', '--json', '--tag', ['shoal', ...tags].join(',')]
-  const { stdout } = await restic.run(args, signal)
-  const snapshots = (JSON.parse(stdout.toString()) as ResticSnapshot[] | null) ?? []
-  return snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
+/** The snapshots of volumes that have all of `tags`. */
+export function findSnapshots(restic: Restic, tags: readonly string[], signal: AbortSignal): Promise<SnapshotList> {
+  return listSnapshots(restic, ['shoal', ...tags], signal)
 }
 
 /**
@@ -110,18 +99,19 @@ function receiptTargetId({ tags = [] }: ResticSnapshot): string | undefined {
   return tags.find(tag => tag.startsWith(RECEIPT_TAG_PREFIX))?.slice(RECEIPT_TAG_PREFIX.length) || undefined
 }
 
-/** Complete backups, oldest first. An empty `volume` or `backupId` matches all. */
+/** Complete backups. An empty `volume` or `backupId` matches all. */
 export async function findBackups(
   restic: Restic,
   { volume, backupId }: { readonly volume: string; readonly backupId: string },
   signal: AbortSignal,
-): Promise<readonly Backup[]> {
-  const snapshots = await findSnapshots(restic, [], signal)
+): Promise<FoundBackups> {
+  const { snapshots, warnings } = await findSnapshots(restic, [], signal)
   const confirmed = snapshotsCompleteByReceipt(snapshots)
   // Also match the original id: retagging changes a snapshot's id, and a user may have saved the old id.
-  return snapshots
+  const backups = snapshots
     .filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))
     .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))
     .map(snapshotToBackup)
     .filter(({ volumes }) => volume === '' || volumes.includes(volume))
+  return { backups, warnings }
 }

@@ -5,7 +5,7 @@ import type { Backup, BackupSearch } from '../../../../api/generated/backups.ts'
 import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
-import { findBackups } from './backup-tags.ts'
+import { findBackups, type FoundBackups } from './backup-tags.ts'
 import { Restic, RESTIC_TIMEOUTS, restoreSnapshot, SPARSE_LIST_FILE_NAME } from '../../../../daemon/restic/restic.ts'
 import { saveBackup, type SaveBackupRequest, type SavedBackup } from './save-backup.ts'
 import { punchHoles, type SparseFileKernel } from './sparse-files.ts'
@@ -17,8 +17,8 @@ const TEST_SPARE_SHARE = 0.1
 interface Repository {
   readonly address: string
   save(request: SaveBackupRequest, signal: AbortSignal): Promise<SavedBackup>
-  /** Lists the matching backups, oldest first. An empty filter matches all. */
-  find(search: Pick<BackupSearch, 'volume' | 'backupId'>, signal: AbortSignal): Promise<readonly Backup[]>
+  /** Lists the matching backups. An empty filter matches all. */
+  find(search: Pick<BackupSearch, 'volume' | 'backupId'>, signal: AbortSignal): Promise<FoundBackups>
   /** Restores a backup. @param folders target folders, by the volume's name in the backup */
   restore(backup: Backup, folders: ReadonlyMap<string, string>, signal: AbortSignal, isTest?: boolean): Promise<void>
 }

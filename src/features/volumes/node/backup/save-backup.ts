@@ -11,11 +11,11 @@ import {
   leftoverSnapshots,
   tagsOf,
 } from './backup-tags.ts'
+import { assertComplete, assertForgotten } from '../../../../daemon/restic/list-snapshots.ts'
 import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
 import {
   isOnSameDisk,
   LOCKED_ERROR_CODE,
-  assertForgotten,
   retryWhileLocked,
   SPARSE_LIST_FILE_NAME,
   type Restic,
@@ -75,17 +75,18 @@ export async function saveBackup(
   })
   const isTagged = await tagComplete(restic, [saved.id], signal)
   if (!isTagged) await saveCompletionReceipt(restic, request.labels, saved.id, signal)
-  let snapshots = await findSnapshots(restic, [series], signal)
-  const confirmed = snapshotsCompleteByReceipt(snapshots).map(each => each.id)
+  let list = await findSnapshots(restic, [series], signal)
+  const confirmed = snapshotsCompleteByReceipt(list.snapshots).map(each => each.id)
   // Look the snapshot up again: tagging changes its id, and restic reports a failure to tag only as a warning.
   const id = isTagged
-    ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE_TAG))?.id
+    ? list.snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE_TAG))?.id
     : confirmed.find(each => each.startsWith(saved.id))
   if (id === undefined) throw resticFailedError(`restic could not mark snapshot ${saved.id} as complete`)
   try {
     if (isTagged && confirmed.length > 0 && (await tagComplete(restic, confirmed, signal)))
-      snapshots = await findSnapshots(restic, [series], signal)
-    const leftovers = leftoverSnapshots(snapshots).map(each => each.id)
+      list = await findSnapshots(restic, [series], signal)
+    assertComplete(list)
+    const leftovers = leftoverSnapshots(list.snapshots).map(each => each.id)
     if (leftovers.length > 0) {
       await retryWhileLocked(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
       assertForgotten(leftovers, await findSnapshots(restic, [series], signal))
@@ -166,7 +167,7 @@ async function tagComplete(restic: Restic, ids: readonly string[], signal: Abort
   const args = ['tag', '-q', '--remove', INCOMPLETE_TAG, '--add', COMPLETE_TAG, ...ids]
   const areTagged = async (): Promise<boolean> => {
     const complete = await findSnapshots(restic, [COMPLETE_TAG], signal)
-    return ids.every(id => complete.some(({ original }) => original?.startsWith(id)))
+    return ids.every(id => complete.snapshots.some(({ original }) => original?.startsWith(id)))
   }
   const tag = async (attempt: number): Promise<boolean> => {
     for (const options of [[], ['--no-lock']]) {
@@ -215,7 +216,9 @@ async function cleanUpAfter(error: unknown, restic: Restic, series: string, sign
       await restic.run(['unlock', '-q'], signal)
       await restic.run(['prune', '-q', '--max-repack-size', '0'], signal)
     } else if (hasCode(error, 'backup-incomplete')) {
-      const ids = leftoverSnapshots(await findSnapshots(restic, [series], signal)).map(({ id }) => id)
+      const list = await findSnapshots(restic, [series], signal)
+      assertComplete(list)
+      const ids = leftoverSnapshots(list.snapshots).map(({ id }) => id)
       if (ids.length > 0) await restic.run(['forget', '-q', ...ids], signal)
     }
   } catch {

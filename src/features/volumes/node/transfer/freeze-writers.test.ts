@@ -17,7 +17,12 @@ test('a copy and a backup of one container take turns, so that neither thaws it 
     write: (...args: string[]) => (state = args.at(-1) ?? ''),
   }
   const processes = { spawnMonitor: () => ({ control: new PassThrough() }) }
-  const parts = { kernel: { cgroups, processes }, engine: { cgroupOf: () => 'db' } }
+  const checks: string[] = []
+  const suspendHealthChecks = (): Disposable => {
+    checks.push(`suspended while ${state}`)
+    return { [Symbol.dispose]: () => void checks.push(`resumed while ${state}`) }
+  }
+  const parts = { kernel: { cgroups, processes }, engine: { cgroupOf: () => 'db', suspendHealthChecks } }
   const host = {
     ...parts,
     runFolder: tmpdir(),
@@ -28,4 +33,6 @@ test('a copy and a backup of one container take turns, so that neither thaws it 
   const backup = freezeWriters(host, ['db'], 5_000)
   await setImmediate()
   assert.deepEqual([copy.end(), (await backup).end(), state], [true, true, 'THAWED'])
+  const turn = ['suspended while THAWED', 'resumed while THAWED']
+  assert.deepEqual(checks, [...turn, ...turn])
 })

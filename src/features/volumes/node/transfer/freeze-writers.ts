@@ -51,13 +51,17 @@ async function freezeNow(
   const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-thaw', seconds, text, ...files]
   const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: prepareWatchdogLogPath(host) }).control
   watchdog.on('error', () => undefined).resume()
-  let [isOver, isExpired] = [false, false]
+  // A health check fails or hangs in a frozen container, and would get its task replaced.
+  const suspensions = containerIds.flatMap(id => engine.suspendHealthChecks(id) ?? [])
+  let isOver = false
+  let isExpired = false
   const end = (): boolean => {
     if (isOver) return false
     isOver = true
     timer.cancel()
     const wasFrozen = all.every(cgroup => isFrozen(kernel, cgroup))
     for (const cgroup of cgroups) thawQuietly(host, cgroup)
+    for (const suspension of suspensions) suspension[Symbol.dispose]()
     watchdog.end('x')
     onEnd()
     return wasFrozen && !isExpired
