@@ -343,6 +343,7 @@ export class Manager implements AsyncDisposable {
       troubles: this.#troubles,
       managers: () => this.#peers(),
       hasLeader: () => this.#gate.current !== undefined,
+      inventories: () => workOf(this.#gate).inventories,
       readLogs: (request, signal) => workOf(this.#gate).logBroker.subscribe(request, { ...OWN_CALL, signal }),
     }
   }

@@ -24,6 +24,8 @@ export interface FeatureParts {
   readonly managers: () => readonly WeightedPeer[]
   /** Absent if trouble detection does not run. */
   readonly troubles?: TroubleSource | undefined
+  /** On the leader: the volumes that nodes have reported. */
+  readonly inventories?: () => VolumeInventories
   /** On the leader: logs from the nodes, as encoded SubscribeLogsMessages. */
   readonly readLogs?: (request: SubscribeLogsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>
 }

@@ -14,6 +14,8 @@ export interface VolumeInventories {
   /** Whether that node's volume has no files. */
   isEmpty(name: string, nodeId: string): boolean
   setAsideFrom(name: string): readonly SetAside[]
+  /** The node's local volumes with files that are neither sticky nor set aside. */
+  unmarkedOn(nodeId: string): readonly string[]
   /** Whether some node has a volume of this name with a driver or driver options. */
   hasCustomDriver(name: string): boolean
   /** Calls back after each report, until the result is disposed. */
@@ -26,6 +28,7 @@ export const NO_INVENTORIES: VolumeInventories = {
   holdersOf: () => [],
   isEmpty: () => false,
   setAsideFrom: () => [],
+  unmarkedOn: () => [],
   hasCustomDriver: () => false,
   watch: () => ({ [Symbol.dispose]: () => {} }),
 }

@@ -70,8 +70,10 @@ export interface BackupPlan {
   readonly testsFailSinceMs: number
   /** of the last removal of old backups */
   readonly retentionFailure?: VolumeFailure
-  /** 0 if an earlier version turned backups on */
+  /** since when this repository and schedule apply; 0: unknown */
   readonly enabledAtMs: number
+  /** the nodes whose outage is the only cause of `failure` */
+  readonly downNodeIds: readonly string[]
 }
 
 /**
@@ -251,13 +253,32 @@ export interface StackProtection {
 
 /**
  * plan: without its key; absent while backups are off.
- * runs: all that have not ended. running: the first of them.
+ * A service that keeps data. networks: by name. is_saved: backups cover all of that data.
+ */
+export interface DataService {
+  readonly name: string
+  readonly stack: string
+  readonly networks: readonly string[]
+  readonly isDatabase: boolean
+  readonly isSaved: boolean
+}
+
+export interface DataServices {
+  readonly services: readonly DataService[]
+}
+
+/**
+ * runs: all that have not ended. running: the first of them. left_out: volumes of no service.
+ * data: absent if an earlier version leads.
  */
 export interface BackupOverview {
   readonly plan?: BackupPlan
   readonly stacks: readonly StackProtection[]
   readonly running?: BackupRun
   readonly runs: readonly BackupRun[]
+  readonly overdue: readonly string[]
+  readonly leftOut: readonly string[]
+  readonly data?: DataServices
 }
 
 export interface ListBackupsRequest {

@@ -21,6 +21,7 @@ export interface FollowSource {
   readonly isTrusted: boolean
   readonly isPlanOnly: boolean
   readonly mayBeIncomplete: boolean
+  readonly skipsBackup: boolean
 }
 
 /** A stack's keys, generated once. deploy_key: in OpenSSH's format; empty until the stack follows an SSH URL. */
@@ -49,6 +50,7 @@ export interface SyncOrder {
   readonly commit: string
   readonly prunes: boolean
   readonly isAgreed: boolean
+  readonly skipsBackup: boolean
 }
 
 export type SyncOutcome = 'failed' | 'synced' | 'planned' | 'rolled-back' | 'unconfirmed'

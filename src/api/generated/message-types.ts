@@ -182,6 +182,8 @@ import type {
   BackupResults,
   BackupRun,
   BackupRunRef,
+  DataService,
+  DataServices,
   EnableBackupsRequest,
   ListBackupsRequest,
   PlannedService,
@@ -836,6 +838,8 @@ export interface MessageTypes {
   readonly CsiVolumeCapability: CsiVolumeCapability
   readonly DashboardKeyResponse: DashboardKeyResponse
   readonly DashboardVisit: DashboardVisit
+  readonly DataService: DataService
+  readonly DataServices: DataServices
   readonly DeletedData: DeletedData
   readonly Deployer: Deployer
   readonly DeviceMapping: DeviceMapping

@@ -2958,6 +2958,11 @@ export const SCHEMA = {
         "enabledAtMs": {
          "type": "int64",
          "id": 14
+        },
+        "downNodeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 15
         }
        }
       },
@@ -3415,6 +3420,40 @@ export const SCHEMA = {
         }
        }
       },
+      "DataService": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "stack": {
+         "type": "string",
+         "id": 2
+        },
+        "networks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "isDatabase": {
+         "type": "bool",
+         "id": 4
+        },
+        "isSaved": {
+         "type": "bool",
+         "id": 5
+        }
+       }
+      },
+      "DataServices": {
+       "fields": {
+        "services": {
+         "rule": "repeated",
+         "type": "DataService",
+         "id": 1
+        }
+       }
+      },
       "BackupOverview": {
        "fields": {
         "plan": {
@@ -3434,6 +3473,20 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "BackupRun",
          "id": 4
+        },
+        "overdue": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "leftOut": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "data": {
+         "type": "DataServices",
+         "id": 7
         }
        }
       },
@@ -6454,6 +6507,10 @@ export const SCHEMA = {
         "mayBeIncomplete": {
          "type": "bool",
          "id": 12
+        },
+        "skipsBackup": {
+         "type": "bool",
+         "id": 13
         }
        }
       },
@@ -6522,6 +6579,10 @@ export const SCHEMA = {
         "isAgreed": {
          "type": "bool",
          "id": 4
+        },
+        "skipsBackup": {
+         "type": "bool",
+         "id": 5
         }
        }
       },

@@ -50,10 +50,10 @@ export async function deployRequest(
   options: DeployOptions,
 ): Promise<void> {
   await confirmPorts(context, await checkServicePorts(context, request.Services ?? []), options.takesPorts === true)
-  const backsUp =
-    !options.skipsBackup &&
-    (await announceBackup(context, name, request, () => planRequest(context, name, request, options)))
-  const backupId = backsUp ? await backUpStack(context, name) : undefined
+  const planned = options.skipsBackup
+    ? undefined
+    : await announceBackup(context, name, request, () => planRequest(context, name, request, options))
+  const backup = planned && (await backUpStack(context, planned))
   const shouldWait = options.wait || options.rollbackOnFailure
   const before = shouldWait ? await stackServices(context, name) : []
   const onFailure = options.rollbackOnFailure ? 'rollback-or-remove' : undefined
@@ -63,7 +63,7 @@ export async function deployRequest(
   const deployment = { stack: name, revision: deployed.Revision, services: serviceNames(deployed), before }
   await awaitDeployment(context, { ...deployment, isRestart: !deployed.HasChanges }, { ...options, onFailure }).catch(
     (error: unknown) => {
-      throw withRestoreHint(error, name, backupId)
+      throw withRestoreHint(error, backup)
     },
   )
 }

@@ -4,7 +4,12 @@ import { IMAGE_UPDATES, revisionCause, ROLLOUT_LEASE_MS } from '../../api/swarm/
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
-import { announceBackup, backUpStack, withRestoreHint } from '../../features/cluster-backups/cli/before-deployment.ts'
+import {
+  announceBackup,
+  backUpStack,
+  withRestoreHint,
+  type DeploymentBackup,
+} from '../../features/cluster-backups/cli/before-deployment.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { awaitDeployment, type StackDeployment } from '../stack/await-deployment.ts'
 import { planRequest, sendRequest } from '../stack/deploy-to-shoal.ts'
@@ -79,7 +84,7 @@ interface DeployResult extends PlanAndState {
   /** The rollout to watch; absent if nothing was deployed and no earlier rollout is unfinished. */
   readonly rollout?: StackDeployment
   /** The backup that was made before the deployment. */
-  readonly backupId?: string
+  readonly backup?: DeploymentBackup
 }
 
 /**
@@ -95,7 +100,7 @@ export async function rollOut(
   options: RollOutOptions,
 ): Promise<Outcome> {
   const { stack } = project
-  const { plan, state, rollout, backupId } = await reconnecting(context, async () =>
+  const { plan, state, rollout, backup } = await reconnecting(context, async () =>
     retryOutdatedPlan(async () => planAndDeploy(context, project, request, initialState, options)),
   )
   const outcome = {
@@ -109,7 +114,7 @@ export async function rollOut(
   if (options.isDryRun || !options.wait) return outcome
   if (rollout !== undefined) {
     const watched = await watchRollout(context, rollout, options).catch((error: unknown) => {
-      throw withRestoreHint(error, stack, backupId)
+      throw withRestoreHint(error, backup)
     })
     return { ...outcome, ...watched, isWatched: rollout.isRestart !== true }
   }
@@ -182,7 +187,7 @@ async function planAndDeploy(
   )
   for (const line of project.groups ?? []) print(context, line)
   print(context, `Plan: ${countChanges(plan.Changes)}`)
-  const backsUp = !options.skipsBackup && (await announceBackup(context, stack, request, async () => plan))
+  const planned = options.skipsBackup ? undefined : await announceBackup(context, stack, request, async () => plan)
   const origin = state.revisions[0]?.Origin
   await confirmRisks(
     context,
@@ -200,7 +205,7 @@ async function planAndDeploy(
     options.acceptsRisks || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }
-  const backupId = backsUp ? await backUpStack(context, stack) : undefined
+  const backup = planned && (await backUpStack(context, planned))
   await sendFiles()
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
@@ -211,7 +216,7 @@ async function planAndDeploy(
   return {
     plan,
     state,
-    backupId,
+    backup,
     rollout: {
       ...base,
       revision,

@@ -6,6 +6,7 @@ import type {
   BackupOrder,
   BackupOverview,
   BackupRun,
+  DataService,
   StackProtection,
 } from '../../api/generated/cluster-backups.ts'
 import { CLUSTER_BACKUPS_RPC } from '../../api/generated/methods.ts'
@@ -17,7 +18,7 @@ import { onlyAnswer } from '../../base/rpc.ts'
 import { managerCaller, type CallManager } from '../../daemon/api/call-manager.ts'
 import type { FeatureApi, FeatureDeps } from '../../daemon/feature.ts'
 import { admin, ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
-import { object } from '../../http/json/shape.ts'
+import { object, STRINGS } from '../../http/json/shape.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { empty, json } from '../../http/server/reply.ts'
@@ -29,6 +30,7 @@ import {
   type BackupOrderJson,
   type BackupOverviewJson,
   type BackupRunJson,
+  type DataServiceJson,
   type EnableBackupsJson,
   type StackProtectionJson,
 } from './model.ts'
@@ -46,13 +48,14 @@ const ORDER_BODY = object({
   Stack: 'string',
   Backup: 'string',
   Settings: 'string',
+  WithStacks: STRINGS,
   BeforeDeployment: 'boolean',
   Trial: 'boolean',
   AcceptSizes: 'boolean',
 })
 
 const ORDER_FIELDS: Readonly<Record<BackupAction | 'search', readonly (keyof BackupOrderJson)[]>> = {
-  backup: ['Stack', 'BeforeDeployment'],
+  backup: ['Stack', 'WithStacks', 'BeforeDeployment'],
   test: ['Stack', 'AcceptSizes'],
   restore: ['Stack', 'Backup', 'Settings', 'Trial'],
   search: ['Settings'],
@@ -70,7 +73,14 @@ export function clusterBackupsApi({ swarm }: Pick<FeatureDeps, 'swarm'>): Featur
       },
     )
   }
-  return { routes: [...repositoryRoutes(callSlowly), ...runRoutes(managerCaller(swarm, outdated))] }
+  const cannotCancel = (): Error =>
+    new ShoalError(
+      'not-implemented',
+      'managers-outdated',
+      'the leader is too old to cancel a run: upgrade the managers',
+    )
+  const runs = runRoutes(managerCaller(swarm, outdated), managerCaller(swarm, cannotCancel))
+  return { routes: [...repositoryRoutes(callSlowly), ...runs] }
 }
 
 function repositoryRoutes(call: CallManager): readonly RuledRoute[] {
@@ -103,7 +113,7 @@ function repositoryRoutes(call: CallManager): readonly RuledRoute[] {
   ]
 }
 
-function runRoutes(call: CallManager): readonly RuledRoute[] {
+function runRoutes(call: CallManager, callNewer: CallManager): readonly RuledRoute[] {
   const start =
     (action: BackupAction): Handler<{ readonly ID: string }> =>
     async request => {
@@ -127,10 +137,16 @@ function runRoutes(call: CallManager): readonly RuledRoute[] {
       checkDeployer(request, run.order ?? make('BackupOrder', {}))
       return json(runJson(scopeOf(request) === undefined ? run : { ...run, error: run.error && safeError(run.error) }))
     }),
+    ruledRoute('DELETE', '/shoal/cluster-backups/runs/{id}', scoped(admin('backup cancel')), async request => {
+      const run = await call(CLUSTER_BACKUPS_RPC.getRun, { id: request.params.id ?? '' }, request.signal)
+      checkDeployer(request, run.order ?? make('BackupOrder', {}))
+      await callNewer(CLUSTER_BACKUPS_RPC.cancel, { id: run.id }, request.signal)
+      return empty(204)
+    }),
   ]
 }
 
-function checkDeployer(request: ApiRequest, { stack, reason }: BackupOrder): void {
+function checkDeployer(request: ApiRequest, { stack, withStacks, reason }: BackupOrder): void {
   const scope = scopeOf(request)
   if (scope === undefined) return
   if (stack === '' || reason !== 'deployment')
@@ -139,7 +155,7 @@ function checkDeployer(request: ApiRequest, { stack, reason }: BackupOrder): voi
       'backup-not-permitted',
       'a deployer gets a backup only before a deployment: ask an admin',
     )
-  checkInScope(scope, stack)
+  for (const each of [stack, ...withStacks]) checkInScope(scope, each)
 }
 
 async function bodyOf(request: ApiRequest, action: keyof typeof ORDER_FIELDS): Promise<BackupOrderJson> {
@@ -154,6 +170,7 @@ async function orderOf(request: ApiRequest, action: BackupAction): Promise<Backu
   return make('BackupOrder', {
     action,
     stack: body.Stack,
+    withStacks: [...new Set(body.WithStacks)].filter(stack => stack !== body.Stack),
     ...(body.BeforeDeployment === true && { reason: 'deployment' }),
     acceptsSizes: body.AcceptSizes,
     backupId: body.Backup === 'latest' ? '' : body.Backup,
@@ -164,7 +181,7 @@ async function orderOf(request: ApiRequest, action: BackupAction): Promise<Backu
 
 /** @param scope the stacks of a deployer, who learns nothing about the others or about the repository */
 function overviewJson(
-  { plan, stacks, running }: BackupOverview,
+  { plan, stacks, running, runs, overdue, leftOut, data }: BackupOverview,
   scope: readonly string[] | undefined,
 ): BackupOverviewJson {
   const all = stacks.map(protectionJson).sort((a, b) => a.Stack.localeCompare(b.Stack))
@@ -177,16 +194,32 @@ function overviewJson(
     NextTest: isoTime(plan.nextTestAtMs),
     Problems: [
       plan.failure?.message ?? [],
+      overdue.map(text => `overdue: ${text}`),
+      plan.retentionFailure === undefined ? [] : `old backups were not removed: ${plan.retentionFailure.message}`,
       plan.testFailure?.message ?? [],
       plan.isOnSameDisk ? SAME_DISK_WARNING : [],
     ].flat(),
   }
-  if (scope === undefined) return { Plan, Stacks: all, Running: running && runJson(running) }
+  const Services = (data?.services ?? []).map(serviceJson)
+  // An earlier leader sends only its first run.
+  const open = runs.length === 0 && running !== undefined ? [running] : runs
+  if (scope === undefined) {
+    const Runs = open.map(runJson)
+    return { Plan, Stacks: all, Running: Runs[0], Runs, LeftOut: leftOut, Services, AllServices: data !== undefined }
+  }
+  const isOwnRun = ({ order }: BackupRun): boolean =>
+    order?.reason === 'deployment' && [order.stack, ...order.withStacks].every(stack => isInScope(scope, stack))
   const own = all.filter(({ Stack }) => Stack !== '' && isInScope(scope, Stack))
   return {
     Plan: Plan && { ...Plan, Repository: '', Problems: [] },
     Stacks: own.map(each => ({ ...each, TestError: each.TestError && safeError(each.TestError) })),
+    Runs: open.filter(isOwnRun).map(runJson),
+    Services: Services.filter(({ Stack }) => isInScope(scope, Stack)),
   }
+}
+
+function serviceJson({ name, stack, networks, isDatabase, isSaved }: DataService): DataServiceJson {
+  return { Name: name, Stack: stack, Networks: networks, Database: isDatabase, Saved: isSaved }
 }
 
 function protectionJson({
@@ -211,6 +244,7 @@ function runJson({ id, order, endedAtMs, progress, lines, savedId, error }: Back
   return {
     ID: id,
     Action: order?.action ?? 'backup',
+    Stack: order?.stack ?? '',
     Ended: endedAtMs > 0,
     Progress: progress,
     Lines: lines,

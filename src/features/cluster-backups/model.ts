@@ -5,6 +5,8 @@ export const BACKUPS_PATH = '/shoal/cluster-backups'
 export const CHECK_LABEL = 'shoal.backup.check'
 /** With `false`, tests skip the service. */
 export const TEST_LABEL = 'shoal.backup.test'
+/** As `--keep`: no backup is removed, as with a key that may not delete. */
+export const KEEP_ALL = 'all'
 /** The retention pool of the volume snapshots that manifests refer to. */
 export const SNAPSHOT_POOL = 'cluster'
 
@@ -47,6 +49,8 @@ export interface BackupOrderJson {
   readonly Stack?: string
   readonly Backup?: string
   readonly Settings?: string
+  /** Further stacks that a backup of `Stack` saves. */
+  readonly WithStacks?: readonly string[]
   readonly BeforeDeployment?: boolean
   readonly Trial?: boolean
   readonly AcceptSizes?: boolean
@@ -61,6 +65,8 @@ export interface BackupLinesJson {
 export interface BackupRunJson {
   readonly ID: string
   readonly Action: 'backup' | 'test' | 'restore'
+  /** Empty for the whole cluster. */
+  readonly Stack: string
   readonly Ended: boolean
   readonly Progress: string
   readonly Lines: readonly string[]
@@ -93,6 +99,14 @@ export interface StackProtectionJson {
   readonly LeftOut: readonly string[]
 }
 
+export interface DataServiceJson {
+  readonly Name: string
+  readonly Stack: string
+  readonly Networks: readonly string[]
+  readonly Database: boolean
+  readonly Saved: boolean
+}
+
 export interface BackupOverviewJson {
   /** Absent while backups are off. */
   readonly Plan?: {
@@ -105,7 +119,16 @@ export interface BackupOverviewJson {
     readonly Problems: readonly string[]
   }
   readonly Stacks: readonly StackProtectionJson[]
+  /** The first of `Runs`. */
   readonly Running?: BackupRunJson
+  /** The runs that have not ended. This and the following fields are absent up to 0.4.0. */
+  readonly Runs?: readonly BackupRunJson[]
+  /** Volumes of no service. */
+  readonly LeftOut?: readonly string[]
+  /** The services with data. */
+  readonly Services?: readonly DataServiceJson[]
+  /** Whether `Services` has those of all stacks, which a deployer does not get. */
+  readonly AllServices?: boolean
 }
 
 export const SAME_DISK_WARNING = "the repository is a folder on a node's own disk, and is lost with that node"
@@ -121,5 +144,6 @@ declare module '../../api/engine/answers.ts' {
     'POST /shoal/cluster-backups/test': { readonly ID: string }
     'POST /shoal/cluster-backups/restore': { readonly ID: string }
     'GET /shoal/cluster-backups/runs/{id}': BackupRunJson
+    'DELETE /shoal/cluster-backups/runs/{id}': void
   }
 }

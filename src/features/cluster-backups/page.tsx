@@ -21,7 +21,7 @@ export function StackBackups({ stack }: OfStack): VNode {
   const { session, showDialog } = useDashboard()
   const { value, error, refresh } = usePoll(session, BACKUPS_PATH, POLL_MS)
   const [runId, setRunId] = useState<string>()
-  const { Plan, Stacks, Running } = value ?? {}
+  const { Plan, Stacks, Runs = [] } = value ?? {}
   const protection = Stacks?.find(({ Stack }) => Stack === stack)
   const start = async (verb: 'create' | 'restore', order: BackupOrderJson = {}): Promise<void> => {
     const body = { ...order, Stack: stack }
@@ -54,11 +54,11 @@ export function StackBackups({ stack }: OfStack): VNode {
           <p class="warning">{sentence(problem)}</p>
         ))}
         {Plan && <LeftOut protection={protection} />}
-        {Running && Running.ID !== runId && (
+        {Runs.filter(({ ID, Stack }) => ID !== runId && [stack, ''].includes(Stack)).map(run => (
           <p class="change">
-            A {Running.Action} is running in the cluster: {Running.Progress}
+            A {run.Action} is running in the cluster: {run.Progress}
           </p>
-        )}
+        ))}
         {runId !== undefined && <Run key={runId} id={runId} onEnd={refresh} />}
       </div>
     </Panel>

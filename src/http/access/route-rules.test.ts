@@ -33,6 +33,7 @@ const OF_DEPLOYERS = new RegExp(
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
     'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/listeners|removed-services)|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
+    'DELETE /shoal/cluster-backups/runs/{id}|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
     '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback|addresses))?)?|' +

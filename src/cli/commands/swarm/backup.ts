@@ -6,6 +6,9 @@ import { describeBackup, PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } fr
 
 export const SWARM_BACKUP = command({
   usage: '[OPTIONS] FILE',
+  note:
+    "'shoal backup enable' also saves volumes and images, every night. Choose this command if you have no " +
+    'repository, or want one file with the secrets and the CA key before an upgrade.',
   examples: ['shoal swarm backup --passphrase-file passphrase.txt cluster.backup'],
   words: [1, 1],
   flags: PASSPHRASE_FLAGS,

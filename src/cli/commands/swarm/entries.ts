@@ -13,7 +13,7 @@ export const SWARM_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['swarm backup'],
-    summary: 'Back up the swarm to an encrypted file, with its secrets and CA key',
+    summary: "Save only the managers' state to an encrypted file",
     load: async () => (await import('./backup.ts')).SWARM_BACKUP,
   },
   {

@@ -22,7 +22,7 @@ export const BACKUP_ENABLE = command({
   ],
   words: [1, 1],
   flags: {
-    keep: text('Scheduled backups to keep (default daily=7,weekly=4,monthly=6)'),
+    keep: text('Scheduled backups to keep, or "all" (default daily=7,weekly=4,monthly=6)'),
     schedule: text('When to back up, in cron syntax and UTC (default "0 3 * * *")'),
     'test-schedule': text('When to test the newest backup, or "never" (default "0 5 * * 0")'),
   },
@@ -60,8 +60,9 @@ export const BACKUP_ENABLE = command({
         'a restore needs nothing else.',
     )
     await followRun(context, 'create', {})
-    const { Stacks } = await context.api().get(BACKUPS_PATH)
-    for (const what of Stacks.flatMap(({ LeftOut }) => LeftOut)) print(context, `Left out: ${printableLine(what)}`)
+    const { Stacks, LeftOut = [] } = await context.api().get(BACKUPS_PATH)
+    for (const what of [...Stacks.flatMap(stack => stack.LeftOut), ...LeftOut])
+      print(context, `Left out: ${printableLine(what)}`)
   },
 })
 

@@ -7,24 +7,32 @@ import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
 import { readSettingsFile } from '../../../cli/swarm/read-backup-settings.ts'
 import { BACKUPS_PATH, type BackupOrderJson } from '../model.ts'
-import { followRun, runFailed } from './follow-run.ts'
+import { cancelRuns, followRun, runFailed } from './follow-run.ts'
 
 export const BACKUP_CREATE = command({
-  usage: '[STACK]',
+  usage: '[OPTIONS] [STACK]',
   note: 'A backup that you create displaces no scheduled one.',
   examples: ['shoal backup create', 'shoal backup create shop'],
   words: [0, 1],
-  flags: {},
-  run: async (context, { words: [Stack] }) => void (await followRun(context, 'create', { Stack })),
+  flags: { cancel: toggle("End the stack's running backups instead, or without STACK all") },
+  run: async (context, { words: [Stack], flags }) =>
+    void (await (flags.cancel ? cancelRuns(context, 'create', Stack) : followRun(context, 'create', { Stack }))),
 })
 
 export const BACKUP_TEST = command({
   usage: '[OPTIONS] [STACK]',
   examples: ['shoal backup test', 'shoal backup test shop'],
   words: [0, 1],
-  flags: { 'accept-sizes': toggle('Accept volumes that have shrunk to less than a quarter') },
-  run: async (context, { words: [Stack], flags }) =>
-    void (await followRun(context, 'test', { Stack, AcceptSizes: flags['accept-sizes'] })),
+  flags: {
+    'accept-sizes': toggle('Accept volumes that have shrunk to less than a quarter'),
+    cancel: toggle("End the stack's running tests instead, or without STACK all"),
+  },
+  run: async (context, { words: [Stack], flags }) => {
+    if (flags.cancel && flags['accept-sizes']) throw badUsage('--cancel takes no other option')
+    await (flags.cancel
+      ? cancelRuns(context, 'test', Stack)
+      : followRun(context, 'test', { Stack, AcceptSizes: flags['accept-sizes'] }))
+  },
 })
 
 export const BACKUP_RESTORE = command({
@@ -39,12 +47,16 @@ export const BACKUP_RESTORE = command({
   words: [0, 1],
   flags: {
     backup: text('ID of the backup (default: the newest)'),
+    cancel: toggle('End running restores instead; a stack that has switched stays restored'),
     'dry-run': toggle('Only show what would be restored'),
     stack: text('Restore only this stack, also a removed one'),
     trial: toggle('Rehearse: no routes, published ports, way out, schedules, alerts or backups'),
     yes: toggle('Replace services and data without asking', { short: 'y' }),
   },
   run: async (context, { words: [file], flags }) => {
+    if (flags.cancel && (flags['dry-run'] || flags.backup !== undefined))
+      throw badUsage('--cancel takes neither --dry-run nor --backup')
+    if (flags.cancel) return cancelRuns(context, 'restore', flags.stack)
     if (file === undefined && !flags.stack)
       throw badUsage('give the settings file to restore everything, or --stack for one stack')
     const Settings = file === undefined ? undefined : await readSettingsFile(context, file)

@@ -26,7 +26,7 @@ export const BACKUP_STATUS = command({
   },
 })
 
-function describeOverview({ Plan, Stacks, Running }: BackupOverviewJson, nowMs: number): string {
+function describeOverview({ Plan, Stacks, Running, Runs, LeftOut = [] }: BackupOverviewJson, nowMs: number): string {
   const span = (time: string): string => humanDuration(Math.abs(Date.parse(time) - nowMs)).toLowerCase()
   const rows = Stacks.map(({ Stack, Volumes, Last, Size, PauseMs, LastTest, TestError }) => ({
     Stack: stackTitle(Stack),
@@ -53,12 +53,14 @@ function describeOverview({ Plan, Stacks, Running }: BackupOverviewJson, nowMs: 
           `Tests:      ${Plan.NextTest === '' ? 'never' : `${Plan.TestSchedule}, next in ${span(Plan.NextTest)}`}`,
         ]
   const notes = [
-    ...(Running === undefined ? [] : [`A ${Running.Action} is running: ${Running.Progress}`]),
+    ...(Runs ?? (Running ? [Running] : [])).map(
+      ({ Action, Stack, Progress }) => `A ${Action} ${Stack ? `of ${Stack} ` : ''}is running: ${Progress}`,
+    ),
     ...(Plan?.Problems ?? []).map(problem => `Problem: ${problem}`),
     ...Stacks.flatMap(({ Stack, TestError }) =>
       TestError === '' ? [] : `The test of ${stackTitle(Stack)} failed: ${TestError}`,
     ),
-    ...Stacks.flatMap(({ LeftOut }) => LeftOut.map(what => `Left out: ${what}`)),
+    ...[...Stacks.flatMap(stack => stack.LeftOut), ...LeftOut].map(what => `Left out: ${what}`),
     ...Stacks.flatMap(({ Untested }) => Untested.map(what => `Not tested: ${what}`)),
   ]
   return [head.join('\n'), renderList({ columns, rows }, {}), notes.map(printableLine).join('\n')]

@@ -13,7 +13,7 @@ import { runRestore } from './restore-backup.ts'
 import { applyRetention } from './retention.ts'
 import { RunContext, type RunHost } from './run-context.ts'
 import { endJobs } from './save-volumes.ts'
-import { nextDueMs, queueDue, recordBackupEnd } from './schedule.ts'
+import { nextDueMs, queueDue } from './schedule.ts'
 import { dropDownloads } from './stage-volumes.ts'
 import { removeTests, runTest } from './test-backup.ts'
 
@@ -106,6 +106,7 @@ export class BackupRunner implements LeaderService {
   async #next(signal: AbortSignal): Promise<void> {
     const { store, clock, random } = this.#host
     signal.throwIfAborted()
+    this.#host.link.failIfUnserved(clock.monotonicMs())
     const open = openRuns(store.view())
     for (const run of open)
       this.#assign(run, run.isCancelled ? 'cancel' : blockerOf(run, open) ? 'suspend' : 'carry-out')
@@ -143,6 +144,8 @@ export class BackupRunner implements LeaderService {
         this.#host.logger.info('a backup, test or restore was interrupted', { err })
         if (!stop.signal.aborted) await this.#host.clock.sleep(RETRY_MS, signal)
       } finally {
+        // Steps that ran side by side may have outlived a failure.
+        stop.abort(new Error('the run is over'))
         this.#active.delete(id)
         this.#alarm.ring()
       }
@@ -161,11 +164,8 @@ export class BackupRunner implements LeaderService {
 async function carryOut(run: RunContext): Promise<void> {
   const { action, stack } = run.order
   const error = await run.attempt(() => STEPS[action](run))
-  if (error !== '') run.logger.warn(`a ${action} of the cluster or a stack failed`, { stack, reason: error })
-  await run.update(tx => {
-    if (action === 'backup' && stack === '') recordBackupEnd(tx, error, run.nowMs)
-    end(tx, run, error)
-  })
+  if (error !== '') run.logger.warn('a backup, test or restore failed', { action, stack, reason: error })
+  await run.update(tx => end(tx, run, error))
 }
 
 async function suspend(run: RunContext): Promise<void> {

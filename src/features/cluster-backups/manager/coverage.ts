@@ -1,15 +1,19 @@
 /** Which data the cluster's backups save, and which they leave out. */
+import { hostOf } from '../../../../manager/scheduler/found-data.ts'
 import { resolveImage } from '../../../../manager/store/image-catalog.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nameOf } from '../../../../manager/store/stack-objects.ts'
+import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { backupSecretName } from '../../../../manager/store/volume-records.ts'
+import type { DataService } from '../../../api/generated/cluster-backups.ts'
 import type { Service, Volume } from '../../../api/generated/objects.ts'
 import type { Mount, ServiceSpec } from '../../../api/generated/specs.ts'
+import { networksOf } from '../../../api/swarm/defaults.ts'
 import { previewIdOf, previewMarkOf } from '../../../api/swarm/labels/preview.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { BACKUP_LABEL, settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
-import { dataMountsOf } from '../../../api/swarm/volume/data-mounts.ts'
+import { databaseOfSpec, dataMountsOf } from '../../../api/swarm/volume/data-mounts.ts'
 import { isNamedBy, isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { SAME_DISK_WARNING, testStackOf } from '../model.ts'
@@ -71,8 +75,54 @@ function unsavedMounts(service: Pick<Service, 'spec' | 'hasStickyVolumes'>): rea
     })
 }
 
+/** The data that a label excludes. An empty label may come from an unset variable. */
+function excludedMounts(service: Service): readonly string[] {
+  return dataMountsOf(service.spec?.task?.container)
+    .filter(mount => isExcluded(service, mount))
+    .map(mount => {
+      const label = mountSettings(service, mount)[BACKUP_LABEL]?.trim() || 'empty'
+      return `${mount.type === 'bind' ? 'host path' : 'volume'} ${mount.source} (${BACKUP_LABEL} is ${label})`
+    })
+}
+
 export function leftOutOf(services: readonly Service[]): readonly string[] {
-  return services.flatMap(service => unsavedMounts(service).map(what => `${what} of ${nameOf(service)}`))
+  return services.flatMap(service =>
+    [...unsavedMounts(service), ...excludedMounts(service)].map(what => `${what} of ${nameOf(service)}`),
+  )
+}
+
+/** The named volumes with files that no service mounts, such as those of `docker run`. */
+export function standaloneVolumes(view: StoreView, inventories: VolumeInventories): readonly string[] {
+  const mounts = view.list('service').flatMap(({ spec }) => spec?.task?.container?.mounts ?? [])
+  return view.list('node').flatMap(node =>
+    inventories
+      .unmarkedOn(node.id)
+      .filter(name => testStackOf(name) === undefined && !mounts.some(mount => isNamedBy(mount, name)))
+      .map(name => `volume ${name} on ${hostOf(node)} (of no service)`),
+  )
+}
+
+/** The services with data, from which a client tells what a migration can reach. */
+export function dataServices(view: StoreView): readonly DataService[] {
+  return [...servicesByStack(view)].flatMap(([stack, services]) =>
+    services.flatMap(service => {
+      const { spec } = service
+      const container = spec?.task?.container
+      if (spec === undefined || dataMountsOf(container).length === 0) return []
+      const mount = databaseOfSpec(container)?.mount
+      const isSaved = (each: Mount): boolean =>
+        plainVolumeMounts(service, spec.task).some(({ target }) => target === each.target) &&
+        isSticky(service, each) &&
+        !isExcluded(service, each)
+      return {
+        name: nameOf(service),
+        stack,
+        networks: networksOf(spec).map(({ target }) => nameOf(view.get('network', target) ?? {}) || target),
+        isDatabase: mount !== undefined,
+        isSaved: (mount === undefined ? dataMountsOf(container) : [mount]).every(isSaved),
+      }
+    }),
+  )
 }
 
 /** For whoever deploys a service, and has reason to believe that its data is saved. */
@@ -83,16 +133,20 @@ export function coverageWarnings(view: StoreView, spec: ServiceSpec): readonly s
   )
 }
 
-/** One sentence for `shoal status` and the dashboard; undefined if no data is unprotected. */
+function ownerOf({ stack, volume }: CoveredVolume): string {
+  return stack || (volume.users[0]?.service ?? 'removed services')
+}
+
+/** One sentence for `shoal status`, which viewers read too, so it names no volume; undefined if all is protected. */
 export function protectionNote(view: StoreView): string | undefined {
-  const [plan, volumes] = [backupPlanOf(view), coveredVolumes(view)]
+  const plan = backupPlanOf(view)
+  const volumes = coveredVolumes(view)
   if (plan?.isOnSameDisk === true || volumes.some(({ volume }) => volume.backups?.last?.isOnSameDisk))
     return `Backups are not safe: ${SAME_DISK_WARNING}.`
   const bare = plan === undefined ? volumes.filter(({ volume }) => settingsOf(volume).backup.schedule === '') : []
   if (bare.length > 0)
     return (
-      `No backup covers ${someNames(bare.map(({ volume }) => volumeName(volume)))}. ` +
-      '"shoal backup enable" turns backups on.'
+      `No backup covers the volumes of ${someNames(bare.map(ownerOf))}. ` + '"shoal backup enable" turns backups on.'
     )
   const exposed = [...servicesByStack(view).values()].flat().filter(service => unsavedMounts(service).length > 0)
   if (exposed.length === 0) return undefined

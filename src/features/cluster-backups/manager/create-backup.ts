@@ -18,10 +18,13 @@ import { backupError, resultsOf, seriesOf, updateResults } from './records.ts'
 import { applyRetention } from './retention.ts'
 import type { RunContext } from './run-context.ts'
 import { saveVolumes } from './save-volumes.ts'
+import { recordBackupEnd } from './schedule.ts'
 import { RESTORE_SECRET } from './stage-volumes.ts'
 
 /** How often the volumes are saved if deployments keep changing their stack meanwhile. */
 const ROUNDS_MAX = 3
+/** How long a stack is saved alone, before the next one begins beside it. */
+const HEAD_START_MS = 5 * 60_000
 /** How long a scheduled backup waits for a stack's migration, so as not to save a schema that is half changed. */
 const MIGRATION_WAIT_MS = 30 * 60_000
 
@@ -29,24 +32,38 @@ export interface CreatedBackup {
   readonly id: string
   /** What it lacks. */
   readonly failures: readonly string[]
+  /** The nodes whose outage explains all failures. */
+  readonly downNodeIds: readonly string[]
 }
 
 export async function runBackup(run: RunContext): Promise<void> {
-  const { stack, reason } = run.order
-  const { failures } = await createBackup(run, stack, reason)
+  const { stack, reason, withStacks } = run.order
+  let created: CreatedBackup | undefined
+  const error = await run.attempt(async () => {
+    created = await createBackup(run, stack, reason, withStacks)
+    if (created.failures.length > 0) throw backupError(`the backup is incomplete: ${created.failures.join('; ')}`)
+  })
+  if (stack === '') await run.update(tx => recordBackupEnd(tx, error, created?.downNodeIds ?? [], run.nowMs))
   // Pruning takes time, and a deployment waits for its backup.
-  if (reason !== 'deployment') await applyRetention(run)
-  if (failures.length > 0) throw backupError(`the backup is incomplete: ${failures.join('; ')}`)
+  if (created !== undefined && reason !== 'deployment') await applyRetention(run)
+  if (error !== '') throw backupError(error)
 }
 
-/** @param only a stack; empty for the whole cluster */
-export async function createBackup(run: RunContext, only: string, reason: BackupReason): Promise<CreatedBackup> {
+/** @param only a stack; empty for the whole cluster @param withStacks further stacks beside `only` */
+export async function createBackup(
+  run: RunContext,
+  only: string,
+  reason: BackupReason,
+  withStacks: readonly string[] = [],
+): Promise<CreatedBackup> {
+  const chosen = only === '' ? undefined : [only, ...withStacks]
+  run.progress = 'Opening the repository'
   const repository = run.repository()
   // No container is frozen for a repository that does not answer.
   await repository.ask('list')
-  const volumes = await saveStacks(run, only)
+  const volumes = await saveStacks(run, chosen)
   const { view } = run
-  const byStack = [...servicesByStack(view)].filter(([stack]) => only === '' || stack === only)
+  const byStack = [...servicesByStack(view)].filter(([stack]) => chosen?.includes(stack) ?? true)
   const failures = volumes
     .filter(({ error }) => error !== '')
     .map(({ id, error }) => `volume ${nameOf(view.get('volume', id) ?? {})}: ${error}`)
@@ -84,16 +101,23 @@ export async function createBackup(run: RunContext, only: string, reason: Backup
       )
   })
   const content = `${counted(volumes.length - failures.length, 'volume')}, ${humanSize(entry.bytes, 3)}`
-  await run.tell(
-    `Saved ${only === '' ? 'the cluster' : `the stack ${only}`} as backup ${shortId(id)} (${content})`,
-    ...pauseAdvice(view, volumes),
-  )
+  const what = chosen === undefined ? 'the cluster' : `the stack${chosen.length > 1 ? 's' : ''} ${chosen.join(', ')}`
+  await run.tell(`Saved ${what} as backup ${shortId(id)} (${content})`, ...pauseAdvice(view, volumes))
   const lost = byStack.flatMap(([, services]) => imageFailures(view, services, missingImages))
-  return { id, failures: [...failures, ...lost] }
+  return { id, failures: [...failures, ...lost], downNodeIds: lost.length > 0 ? [] : nodesToBlame(view, volumes) }
 }
 
-/** Saves the volumes stack by stack, and again for a stack that has been deployed meanwhile. */
-async function saveStacks(run: RunContext, only: string): Promise<readonly SavedVolume[]> {
+/** The nodes of the unsaved volumes, if all of them are down. */
+function nodesToBlame(view: StoreView, volumes: readonly SavedVolume[]): readonly string[] {
+  const ids = volumes.filter(({ error }) => error !== '').map(({ id }) => view.get('volume', id)?.nodeId ?? '')
+  return ids.every(id => view.get('node', id)?.status?.state === 'down') ? [...new Set(ids)] : []
+}
+
+/**
+ * Saves the volumes stack by stack, and again for a stack that has been deployed meanwhile.
+ * @param chosen undefined for all stacks
+ */
+async function saveStacks(run: RunContext, chosen: readonly string[] | undefined): Promise<readonly SavedVolume[]> {
   const saved = new Map<string, { readonly version: string; readonly volumes: readonly SavedVolume[] }>()
   const volumesOf = (stack: string): readonly CoveredVolume[] =>
     coveredVolumes(run.view).filter(each => each.stack === stack)
@@ -103,13 +127,23 @@ async function saveStacks(run: RunContext, only: string): Promise<readonly Saved
       run.view.get('stack', stack)?.revisions.findLast(({ client }) => client !== '')?.number,
       ...volumesOf(stack).map(({ volume }) => `${volume.id} ${volume.treeId}`),
     ].join()
-  for (let round = 0; round < ROUNDS_MAX; round++)
-    for (const stack of only === '' ? new Set(coveredVolumes(run.view).map(each => each.stack)) : [only]) {
+  const save = async (stack: string, isBesideOthers: boolean): Promise<void> => {
+    run.progress = `Waiting for the migration of ${stack}`
+    if (chosen === undefined) await run.until(view => !isMigrating(view, stack), MIGRATION_WAIT_MS)
+    const version = versionOf(stack)
+    const volumes = await saveVolumes(run, volumesOf(stack))
+    // Two snapshots may not fit on a disk that has room for each, so such a failure gets another round.
+    saved.set(stack, { version: isBesideOthers && volumes.some(({ error }) => error !== '') ? '' : version, volumes })
+  }
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const slow = new Set<Promise<void>>()
+    for (const stack of chosen ?? new Set(coveredVolumes(run.view).map(each => each.stack))) {
       if (saved.get(stack)?.version === versionOf(stack)) continue
-      run.progress = `Waiting for the migration of ${stack}`
-      if (only === '') await run.until(view => !isMigrating(view, stack), MIGRATION_WAIT_MS)
-      saved.set(stack, { version: versionOf(stack), volumes: await saveVolumes(run, volumesOf(stack)) })
+      const saving = save(stack, slow.size > 0)
+      if (!(await run.waitFor(saving, round === 0 ? HEAD_START_MS : MIGRATION_WAIT_MS))) slow.add(saving)
     }
+    await Promise.all(slow)
+  }
   return [...saved.values()].flatMap(({ volumes }) => volumes).filter(({ id }) => run.view.get('volume', id))
 }
 

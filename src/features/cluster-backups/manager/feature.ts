@@ -11,6 +11,7 @@ import {
 } from '../../../../manager/feature/rpc.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { nameOf, stackObjects } from '../../../../manager/store/stack-objects.ts'
+import { NO_INVENTORIES, type VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupOrder, BackupOverview, BackupRun } from '../../../api/generated/cluster-backups.ts'
 import { CLUSTER_BACKUPS_RPC } from '../../../api/generated/methods.ts'
@@ -23,8 +24,22 @@ import { createId } from '../../../base/ids.ts'
 import type { RpcMethod } from '../../../base/rpc.ts'
 import { CHECK_LABEL, SAME_DISK_WARNING, TEST_LABEL, testStackOf } from '../model.ts'
 import { BackupRunner } from './backup-runner.ts'
-import { coverageWarnings, coveredVolumes, leftOutOf, protectionNote, servicesByStack } from './coverage.ts'
-import { clusterBackupFindings, restoreFindings, withoutTests } from './findings.ts'
+import {
+  coverageWarnings,
+  coveredVolumes,
+  dataServices,
+  leftOutOf,
+  protectionNote,
+  servicesByStack,
+  standaloneVolumes,
+} from './coverage.ts'
+import {
+  clusterBackupFindings,
+  overdueVolumes,
+  restoreFindings,
+  volumeRetentionFindings,
+  withoutTests,
+} from './findings.ts'
 import {
   backupError,
   backupPlanOf,
@@ -55,7 +70,11 @@ export function clusterBackups(): ManagerFeature<BackupWork> {
     kinds: [PLAN, RESULTS, RUN],
     checkSpec: (_view, spec) => checkLabels(spec.annotations?.labels ?? {}),
     specWarnings: coverageWarnings,
-    findTroubles: context => [...clusterBackupFindings(context), ...restoreFindings(context)],
+    findTroubles: context => [
+      ...clusterBackupFindings(context),
+      ...volumeRetentionFindings(context),
+      ...restoreFindings(context),
+    ],
     adjustTroubles: (_context, findings) => withoutTests(findings),
     protectionNote,
     lead: deps => {
@@ -76,7 +95,7 @@ function checkLabels(labels: Labels): void {
 }
 
 function planRpcs(
-  { store, clock, random }: FeatureParts,
+  { store, clock, random, inventories }: FeatureParts,
   link: RepositoryLink,
   work: () => BackupWork,
 ): readonly Rpc[] {
@@ -114,7 +133,9 @@ function planRpcs(
       }, signal)
       return make('BackupLines', {})
     }),
-    unaryRpc(overview, MANAGER_READ, () => overviewOf(store.view(), work().runner)),
+    unaryRpc(overview, MANAGER_READ, () =>
+      overviewOf(store.view(), work().runner, inventories?.() ?? NO_INVENTORIES, clock.nowMs()),
+    ),
     slowRpc(list, async ({ settings }, signal) => ({
       entries: (await link.open(store.view(), settings, signal).ask('list')).entries,
     })),
@@ -192,16 +213,24 @@ function slowRpc<Req, Res>(
   )
 }
 
-function checkOrder(view: StoreView, { action, stack, settings }: BackupOrder): void {
+function checkOrder(view: StoreView, { action, stack, withStacks, settings }: BackupOrder): void {
   requireManagers(view)
   if (settings === '') ownAccess(view)
+  if (stack === '' && withStacks.length > 0) throw backupError('further stacks need a first one')
   if (action === 'restore' || stack === '') return
-  if (!servicesByStack(view).has(stack)) throw backupError(`there is no stack ${stack}; "shoal stack ls" lists them`)
+  const stacks = servicesByStack(view)
+  const unknown = [stack, ...withStacks].find(name => name === '' || !stacks.has(name))
+  if (unknown !== undefined) throw backupError(`there is no stack ${unknown}; "shoal stack ls" lists them`)
   if (action === 'test' && resultsOf(view, stack).atMs === 0)
     throw backupError(`the stack ${stack} has no complete backup yet: run "shoal backup create ${stack}"`)
 }
 
-function overviewOf(view: StoreView, runner: BackupRunner): BackupOverview {
+function overviewOf(
+  view: StoreView,
+  runner: BackupRunner,
+  inventories: VolumeInventories,
+  nowMs: number,
+): BackupOverview {
   const plan = backupPlanOf(view)
   const runs = openRuns(view).map(run => runner.shown(run))
   const volumes = groupBy(coveredVolumes(view), ({ stack }) => stack)
@@ -209,6 +238,9 @@ function overviewOf(view: StoreView, runner: BackupRunner): BackupOverview {
     plan: plan && { ...plan, key: '' },
     running: runs[0],
     runs,
+    overdue: overdueVolumes(view, nowMs).map(({ text }) => text),
+    leftOut: standaloneVolumes(view, inventories),
+    data: { services: dataServices(view) },
     stacks: [...servicesByStack(view)].map(([stack, services]) => ({
       results: resultsOf(view, stack),
       volumes: volumes.get(stack)?.length ?? 0,

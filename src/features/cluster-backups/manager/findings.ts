@@ -1,4 +1,5 @@
 /** The troubles of the cluster's backups and their tests. */
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import {
   EVENT_RETENTION_MS,
   HOUR_MS,
@@ -7,12 +8,21 @@ import {
   type DetectionContext,
 } from '../../../../manager/troubles/finding.ts'
 import { nodeOutageIds } from '../../../../manager/troubles/node-findings.ts'
-import { safeError, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { groupByCause, hasDataInUse, volumeSubject } from '../../../../manager/troubles/volume-findings.ts'
+import { orReason } from '../../../api/swarm/labels/label-values.ts'
+import { safeError, sentence, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
-import { stackTitle, testStackOf } from '../model.ts'
-import { backupPlanOf, RESULTS, RUN } from './records.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import { KEEP_ALL, stackTitle, testStackOf } from '../model.ts'
+import { coveredVolumes } from './coverage.ts'
+import { backupPlanOf, openRuns, RESULTS, RUN } from './records.ts'
+import { nextTime } from './schedule.ts'
 
 const OVERDUE_MS = 6 * HOUR_MS
+const TEST_OVERDUE_MS = 24 * HOUR_MS
+/** A cluster that was switched off gets this long to catch up. */
+const CATCH_UP_MS = 10 * MINUTE_MS
 
 export function clusterBackupFindings({ view, nowMs }: DetectionContext): readonly Finding[] {
   const plan = backupPlanOf(view)
@@ -35,15 +45,13 @@ export function clusterBackupFindings({ view, nowMs }: DetectionContext): readon
     remedy: 'See "shoal backup status". Once the cause is removed: "shoal backup create", then "shoal backup test".',
   } as const
   const findings: Finding[] = []
-  const { failure, testFailure, nextAtMs } = plan
+  const { failure, testFailure, retentionFailure, nextAtMs } = plan
   if (failure !== undefined) {
-    const causedBy = view
-      .list('volume')
-      .filter(({ backups }) => backups?.failure)
-      .flatMap(({ nodeId }) => nodeOutageIds(nodeId))
     findings.push({
       ...backup,
-      causedBy,
+      causedBy: plan.downNodeIds.flatMap(nodeOutageIds),
+      // A drained node that is down is not listed at first.
+      isSymptom: true,
       title: 'The backup of the cluster has failed',
       cause: safeError(failure.message),
     })
@@ -54,6 +62,36 @@ export function clusterBackupFindings({ view, nowMs }: DetectionContext): readon
       title: 'The backup of the cluster is overdue',
       cause: `It was due at ${timeText(nextAtMs)}, but an earlier run has not ended.`,
     })
+  if (retentionFailure !== undefined)
+    findings.push({
+      ...backup,
+      key: 'retention',
+      title: 'Old backups of the cluster were not removed',
+      cause: safeError(retentionFailure.message),
+      remedy:
+        'Once the cause is removed: "shoal backup create". ' +
+        `If the key must not delete: "shoal backup enable --keep ${KEEP_ALL} FILE".`,
+    })
+  for (const [stack, late] of groupBy(overdueVolumes(view, nowMs), each => each.stack))
+    findings.push({
+      ...backup,
+      key: `overdue@${stack}`,
+      subject: { type: 'stack', id: stack, name: stack },
+      graceMs: CATCH_UP_MS,
+      title: `The backup of ${stack || 'volumes outside stacks'} is overdue`,
+      cause: sentence(late.map(({ text }) => text).join('; ')),
+    })
+  const scheduledTest = openRuns(view).find(({ order }) => order?.action === 'test' && order.reason === 'scheduled')
+  const testDueMs = scheduledTest?.startedAtMs ?? plan.nextTestAtMs
+  if (testDueMs > 0 && nowMs > testDueMs + TEST_OVERDUE_MS)
+    findings.push({
+      ...test,
+      key: 'overdue',
+      graceMs: CATCH_UP_MS,
+      title: 'The test of the backup is overdue',
+      cause: `It was due at ${timeText(testDueMs)}, and has not ended.`,
+      remedy: '"shoal backup status" shows what it waits for, and "shoal backup test --cancel" ends it.',
+    })
   // A damaged repository may fail many stacks, so all failures are one trouble.
   const failed = RESULTS.list(view)
     .map(({ value }) => value)
@@ -63,6 +101,43 @@ export function clusterBackupFindings({ view, nowMs }: DetectionContext): readon
   if (cause !== undefined && plan.testsFailSinceMs > 0)
     findings.push({ ...test, title: 'The test of the backup has failed', figure, cause: safeError(cause) })
   return findings
+}
+
+/** The volumes that a scheduled backup should have saved hours ago, whatever has kept it from doing so. */
+export function overdueVolumes(
+  view: StoreView,
+  nowMs: number,
+): readonly { readonly stack: string; readonly text: string }[] {
+  const plan = backupPlanOf(view)
+  if (plan === undefined) return []
+  return coveredVolumes(view).flatMap(({ volume, stack, secret }) => {
+    const { last, schedule = '' } = volume.backups ?? {}
+    // A volume's own schedule pauses while it has no service.
+    if (schedule !== '' && last !== undefined && !hasDataInUse(view, volume)) return []
+    const savedMs = last !== undefined && (secret !== '' || last.repository === plan.repository) ? last.atMs : 0
+    const sinceMs = Math.max(savedMs || (volume.meta?.createdAtMs ?? 0), plan.enabledAtMs)
+    if (nowMs <= sinceMs + OVERDUE_MS) return []
+    const dueMs = orReason(() => nextTime((savedMs > 0 && schedule) || plan.schedule, sinceMs))
+    if (typeof dueMs === 'string' || dueMs === 0 || nowMs <= dueMs + OVERDUE_MS) return []
+    const state = savedMs === 0 ? 'has never been saved' : `was last saved at ${timeText(savedMs)}`
+    return { stack, text: `volume ${volumeName(volume)} on ${volume.hostname} ${state}` }
+  })
+}
+
+/** The retention of a volume's own repository has failed. */
+export function volumeRetentionFindings({ view }: DetectionContext): readonly Finding[] {
+  const failed = view.list('volume').filter(volume => volume.backups?.last?.warning && settingsOf(volume).backup.keep)
+  return groupByCause(
+    failed.map(volume => ({
+      kind: 'backup-failed',
+      key: `retention@${volume.id}`,
+      subject: volumeSubject(volume),
+      effect: 'Further volumes',
+      title: `Old backups of volume ${volumeName(volume)} were not removed`,
+      cause: safeError(volume.backups?.last?.warning ?? ''),
+      remedy: 'The next backup tries again. If the key must not delete, remove the label shoal.volume.backup.keep.',
+    })),
+  )
 }
 
 /** The last restore has failed after it had changed something, or on a new cluster. Its client may be long gone. */

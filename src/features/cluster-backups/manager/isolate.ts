@@ -17,6 +17,8 @@ import { withContainer, type StackCopy } from './stack-copy.ts'
 const INWARD = String.raw`depends-on$|backup\.check$|dns\.|volume\.single-writer$|update\.(?:listen|progress)-timeout$`
 const OUTWARD_LABEL = new RegExp(String.raw`^(?:traefik\.|swarm\.cronjob\.|shoal\.(?!${INWARD}))`)
 const CLOCK_FILES = ['/etc/localtime', '/etc/timezone']
+/** The OOM score with which the kernel kills a test's copy before any real task. */
+const KILLED_FIRST = 1_000
 const SECOND_NS = 1e9
 /** A check command may fail for this long, or for the service's own start period, while a database recovers. */
 const CHECK_START_NS = 60 * SECOND_NS
@@ -28,9 +30,9 @@ export interface IsolatedCopy extends StackCopy {
 }
 
 /** Removes routes, published ports, the way out and schedules, and leaves out the services that need more. */
-export function isolate(copy: StackCopy): IsolatedCopy {
+export function isolate(copy: StackCopy, skip = whySkipped): IsolatedCopy {
   const { name, content, shared } = copy
-  const reasons = new Map(content.services.map(spec => [nameOf({ spec }), whySkipped(copy, spec)]))
+  const reasons = new Map(content.services.map(spec => [nameOf({ spec }), skip(copy, spec)]))
   // Each round follows the dependencies one step further.
   for (const _round of content.services)
     for (const spec of content.services.filter(
@@ -99,6 +101,12 @@ function whySkipped(copy: StackCopy, spec: ServiceSpec): string | undefined {
   return reachesHost ? "uses the host's devices or namespaces" : undefined
 }
 
+/** A service cannot use a GPU without reserving it, and a test reserves nothing. */
+function whyUntested(copy: StackCopy, spec: ServiceSpec): string | undefined {
+  const reservesDevice = (spec.task?.resources?.reservations?.generic.length ?? 0) > 0
+  return whySkipped(copy, spec) ?? (reservesDevice ? 'reserves a GPU or another generic resource' : undefined)
+}
+
 function isolatedSpec(given: ServiceSpec, spareNetwork: string): ServiceSpec {
   const spec = withoutLabels(given, OUTWARD_LABEL)
   const attached = networksOf(spec).length > 0 ? networksOf(spec) : [{ target: spareNetwork, aliases: [] }]
@@ -110,7 +118,7 @@ function isolatedSpec(given: ServiceSpec, spareNetwork: string): ServiceSpec {
 
 /** An isolated copy under another name, with private copies of all that it shares, and with its check commands. */
 export function testCopy(original: StackCopy, stack: string): IsolatedCopy {
-  const copy = isolate(original)
+  const copy = isolate(original, whyUntested)
   const renamed = (name: string): string => `${stack}_${nameInStack(copy.name, name)}`
   // Numbers keep the names short, and a shared object apart from one of the stack.
   const numbers = new Map<string, number>()
@@ -154,6 +162,7 @@ function testSpec(spec: ServiceSpec, stack: string, name: string, numbered: (nam
   const realName = nameOf({ spec })
   const { task } = withContainer(spec, ({ labels, mounts, secrets, configs }) => ({
     labels: { ...labels, [STACK_LABEL]: stack },
+    oomScoreAdj: KILLED_FIRST,
     secrets: secrets.map(each => ({ ...each, secretName: numbered(each.secretName) })),
     configs: configs.map(each => ({ ...each, configName: numbered(each.configName) })),
     mounts: mounts.map(mount =>
@@ -173,6 +182,7 @@ function testSpec(spec: ServiceSpec, stack: string, name: string, numbered: (nam
     replicated: replicated === undefined || hasData ? replicated : { replicas: Math.min(1, replicasOf(spec)) },
     task: task && {
       ...task,
+      resources: task.resources && { ...task.resources, reservations: undefined },
       networks: task.networks.map(each => ({
         ...each,
         target: numbered(each.target),

@@ -17,6 +17,9 @@ import { abortable } from '../../../base/async/abort.ts'
 import { createLatch } from '../../../base/async/latch.ts'
 import { backupError, backupPlanOf } from './records.ts'
 
+/** How long calls wait for a daemon that is not running. A running one has its own limits for stalls. */
+const UNSERVED_MS = 10 * 60_000
+
 /** A repository, as the leader uses it. */
 export interface BackupRepository {
   /** Without the key of the state. */
@@ -36,6 +39,8 @@ export class RepositoryLink {
   >()
   #changed = createLatch()
   #count = 0
+  #watchers = 0
+  #unservedSinceMs: number | undefined
 
   /** @param file the text of a settings file; empty for the cluster's own repository */
   open(view: StoreView, file: string, signal: AbortSignal): BackupRepository {
@@ -48,11 +53,25 @@ export class RepositoryLink {
   }
 
   async *watch(signal: AbortSignal): AsyncIterable<RepositoryCalls> {
-    for (;;) {
-      const { opened } = this.#changed
-      yield { calls: [...this.#pending.values()].map(({ call }) => call) }
-      await abortable(opened, signal)
+    this.#watchers++
+    try {
+      for (;;) {
+        const { opened } = this.#changed
+        yield { calls: [...this.#pending.values()].map(({ call }) => call) }
+        await abortable(opened, signal)
+      }
+    } finally {
+      this.#watchers--
     }
+  }
+
+  /** Fails the calls that no daemon has fetched for too long. Call it regularly. */
+  failIfUnserved(monotonicMs: number): void {
+    const isUnserved = this.#watchers === 0 && this.#pending.size > 0
+    this.#unservedSinceMs = isUnserved ? (this.#unservedSinceMs ?? monotonicMs) : undefined
+    if (monotonicMs - (this.#unservedSinceMs ?? monotonicMs) < UNSERVED_MS) return
+    const error = "the leader's daemon, which uses the repository, is not running"
+    for (const [id, { settle }] of this.#pending) settle(make('RepositoryAnswer', { id, error }))
   }
 
   answer(answer: RepositoryAnswer): void {
@@ -84,7 +103,8 @@ export function stateKeyIn(file: string): string {
 
 /** @throws ShoalError `cluster-backup-failed` while backups are off */
 export function ownAccess(view: StoreView): Pick<RepositoryCall, 'settings' | 'key'> {
-  const [plan, spec] = [backupPlanOf(view), view.findByName('secret', CLUSTER_BACKUP_SECRET)?.spec]
+  const plan = backupPlanOf(view)
+  const spec = view.findByName('secret', CLUSTER_BACKUP_SECRET)?.spec
   if (plan === undefined)
     throw backupError(
       'backups are off: "shoal backup enable FILE" turns them on, and "ls" and "restore" take such a file too',

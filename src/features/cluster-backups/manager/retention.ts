@@ -3,6 +3,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupEntry } from '../../../api/generated/cluster-backups.ts'
 import { groupBy } from '../../../base/group-by.ts'
+import { KEEP_ALL } from '../model.ts'
 import { backupError, backupPlanOf, RESULTS, seriesOf, updatePlan } from './records.ts'
 import type { BackupRepository } from './repository-link.ts'
 import type { RunContext } from './run-context.ts'
@@ -28,11 +29,13 @@ export async function applyRetention(run: RunContext): Promise<void> {
 }
 
 async function removeExpired(run: RunContext, repository: BackupRepository): Promise<void> {
+  const { keep = KEEP_ALL } = backupPlanOf(run.view) ?? {}
+  if (keep === KEEP_ALL) return
   const series = seriesOf(run.view)
   // The next backup falls back on these snapshots for a volume that fails.
   const snapshots = run.view.list('volume').flatMap(({ backups }) => backups?.last?.id ?? [])
   const entry = make('BackupEntry', { series, snapshots })
-  const answer = await repository.ask('expire', { entry, keep: backupPlanOf(run.view)?.keep ?? '' })
+  const answer = await repository.ask('expire', { entry, keep })
   if (answer.warnings.length > 0) throw backupError(`the list of backups is incomplete: ${answer.warnings.join('; ')}`)
   const own = answer.entries.filter(each => each.series === series)
   const ids = expiredIds(run.view, own, answer.ids, run.nowMs)

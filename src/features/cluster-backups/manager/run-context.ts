@@ -2,6 +2,7 @@ import type { FeatureParts } from '../../../../manager/feature/feature.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupOrder, BackupRun } from '../../../api/generated/cluster-backups.ts'
+import { createLatch } from '../../../base/async/latch.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
@@ -144,6 +145,13 @@ export class RunContext {
   async until(isReached: (view: StoreView) => boolean, timeoutMs = Infinity): Promise<boolean> {
     const options = { clock: this.#deps.clock, intervalMs: POLL_MS, timeoutMs, signal: this.#signal }
     return (await poll(() => isReached(this.view), options)) === true
+  }
+
+  /** Waits for work that goes on after a timeout. @returns false on a timeout */
+  async waitFor(work: Promise<unknown>, timeoutMs: number): Promise<boolean> {
+    const timeout = createLatch()
+    const timer = this.#deps.clock.after(timeoutMs, timeout.open)
+    return Promise.race([work.then(() => true), timeout.opened.then(() => false)]).finally(() => timer.cancel())
   }
 
   /** Runs a step whose failure must not end the run. @returns the error's message; empty if it has succeeded */

@@ -13,9 +13,12 @@ import type { CoveredVolume } from './coverage.ts'
 import { backupError, backupPlanOf, isBeingRestored } from './records.ts'
 import type { RunContext } from './run-context.ts'
 
-/** A job also fails if a task starts or its volume moves during the snapshot, which another try gets past. */
-const ATTEMPTS_MAX = 2
-/** How long each attempt waits for a move, a restore or another backup of the volume. */
+/**
+ * A job also fails if a task starts or its volume moves during the snapshot, which another try gets past. One that has
+ * failed later than this is not repeated, since the whole backup waits for it.
+ */
+const RETRIED_WITHIN_MS = 30 * 60_000
+/** How long a job waits for a move, a restore or another backup of the volume. */
 const TURN_WAIT_MS = 3_600_000
 
 /** Saves the volumes one group after the other. A volume that fails keeps its earlier snapshot, and names the error. */
@@ -34,9 +37,10 @@ export async function saveVolumes(run: RunContext, volumes: readonly CoveredVolu
       if (first === undefined) continue
       const hasOwnSchedule =
         run.order.reason === 'scheduled' && group.every(({ backups }) => backups?.schedule && backups.last)
-      let error = ''
-      for (let attempt = 0; !hasOwnSchedule && attempt < ATTEMPTS_MAX && (attempt === 0 || error !== ''); attempt++)
-        error = await run.attempt(() => runJob(run, group, first))
+      const attempt = (): Promise<string> => run.attempt(() => runJob(run, group, first))
+      const startMs = run.nowMs
+      let error = hasOwnSchedule ? '' : await attempt()
+      if (error !== '' && run.nowMs - startMs < RETRIED_WITHIN_MS) error = await attempt()
       saved.push(...members.map(member => lastSaved(run.view, member, error)))
     }
   return saved

@@ -15,6 +15,7 @@ import {
 } from '../../../api/swarm/volume/backup-settings.ts'
 import { delayAfter } from '../../../base/async/backoff.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { KEEP_ALL } from '../model.ts'
 import { servicesByStack } from './coverage.ts'
 import { backupPlanOf, openRuns, putPlan, putSettingsSecret, queueRun, RESULTS, updatePlan } from './records.ts'
 import { stateKeyIn } from './repository-link.ts'
@@ -35,7 +36,7 @@ export function enableBackups(tx: StoreTx, request: EnableBackupsRequest, secret
   const testSchedule = request.testSchedule === 'never' ? '' : request.testSchedule || old.testSchedule
   if (key.length < KEY_LENGTH_MIN)
     throw badSettings(`${STATE_KEY_VARIABLE} needs at least ${KEY_LENGTH_MIN} characters`)
-  if (!keepOptions(keep)?.length) throw badSettings(`--keep takes ${KEEP_SYNTAX}`)
+  if (keep !== KEEP_ALL && !keepOptions(keep)?.length) throw badSettings(`--keep takes ${KEEP_SYNTAX}, or ${KEEP_ALL}`)
   if (repository !== old.repository) putPlan(tx, undefined)
   putSettingsSecret(tx, CLUSTER_BACKUP_SECRET, settingsForNodes(request.settings), secretId)
   putPlan(tx, {
@@ -45,7 +46,7 @@ export function enableBackups(tx: StoreTx, request: EnableBackupsRequest, secret
     schedule,
     keep,
     testSchedule,
-    enabledAtMs: (repository === old.repository && old.enabledAtMs) || nowMs,
+    enabledAtMs: (repository === old.repository && schedule === old.schedule && old.enabledAtMs) || nowMs,
     nextAtMs: nextTime(schedule, nowMs),
     nextTestAtMs: nextTime(testSchedule, nowMs),
   })
@@ -85,12 +86,13 @@ export function queueDue(tx: StoreTx, id: string, nowMs: number): void {
 }
 
 /** Records how a backup of the whole cluster has ended, and plans another try. */
-export function recordBackupEnd(tx: StoreTx, error: string, nowMs: number): void {
+export function recordBackupEnd(tx: StoreTx, error: string, downNodeIds: readonly string[], nowMs: number): void {
   updatePlan(tx, ({ failure, nextAtMs }) => {
-    if (error === '') return { failure: undefined }
+    if (error === '') return { failure: undefined, downNodeIds: [] }
     const count = (failure?.count ?? 0) + 1
     return {
       failure: make('VolumeFailure', { message: error, atMs: nowMs, count }),
+      downNodeIds,
       nextAtMs: Math.min(nextAtMs, nowMs + delayAfter(count, RETRY)),
     }
   })
@@ -98,6 +100,7 @@ export function recordBackupEnd(tx: StoreTx, error: string, nowMs: number): void
   for (const { name, value } of RESULTS.list(tx)) if (!stacks.has(value.stack)) RESULTS.remove(tx, name)
 }
 
-function nextTime(schedule: string, nowMs: number): number {
+/** @returns 0 if never */
+export function nextTime(schedule: string, nowMs: number): number {
   return (schedule === '' ? undefined : parseSchedule(schedule)(nowMs)) ?? 0
 }

@@ -13,6 +13,7 @@ import { SNAPSHOT_POOL } from '../model.ts'
 
 /** Volume snapshots are tagged `shoal`, so earlier versions overlook these. */
 const MANIFEST_TAG = 'shoal-cluster'
+const COMPLETE_TAG = 'failures=0'
 const REASONS: readonly BackupReason[] = ['manual', 'scheduled', 'deployment', 'restore']
 
 export function entryTags({
@@ -52,22 +53,26 @@ export async function findExpired(
   keep: string,
   signal: AbortSignal,
 ): Promise<Pick<RepositoryAnswer, 'ids' | 'warnings'>> {
-  const args = [
-    'forget',
-    '--dry-run',
-    '--no-lock',
-    '--json',
-    '--group-by',
-    '',
-    '--tag',
-    `${MANIFEST_TAG},series=${series},reason=scheduled`,
-  ]
-  const { stdout, stderr } = await restic.run([...args, ...(keepOptions(keep) ?? [])], signal)
-  const groups = JSON.parse(stdout.toString().trim() || 'null') as
-    | readonly { readonly remove: readonly ResticSnapshot[] | null }[]
-    | null
-  const ids = (groups ?? []).flatMap(({ remove }) => remove ?? []).map(({ id }) => id)
-  return { ids, warnings: resticWarnings(stderr, restic.settings) }
+  const dryRun = async (
+    ...tags: string[]
+  ): Promise<{ removed: readonly ResticSnapshot[]; warnings: readonly string[] }> => {
+    const filter = [MANIFEST_TAG, `series=${series}`, 'reason=scheduled', ...tags].join()
+    const args = ['forget', '--dry-run', '--no-lock', '--json', '--group-by', '', '--tag', filter]
+    const { stdout, stderr } = await restic.run([...args, ...(keepOptions(keep) ?? [])], signal)
+    const groups = JSON.parse(stdout.toString().trim() || 'null') as
+      | readonly { readonly remove: readonly ResticSnapshot[] | null }[]
+      | null
+    const removed = (groups ?? []).flatMap(({ remove }) => remove ?? [])
+    return { removed, warnings: resticWarnings(stderr, restic.settings) }
+  }
+  // Complete backups are counted among themselves, so that no incomplete one displaces them.
+  const complete = await dryRun(COMPLETE_TAG)
+  const all = await dryRun()
+  const incomplete = all.removed.filter(({ tags }) => !tags?.includes(COMPLETE_TAG))
+  return {
+    ids: [...complete.removed, ...incomplete].map(({ id }) => id),
+    warnings: [...new Set([...complete.warnings, ...all.warnings])],
+  }
 }
 
 /** Removes backups, and then the volume snapshots of their series that no other backup uses, except `kept`. */

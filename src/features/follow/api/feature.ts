@@ -28,7 +28,7 @@ import { summarizeStatus } from '../model/status.ts'
 import { sandboxRoot } from '../node/feature.ts'
 import { hasValidSignature } from './webhook.ts'
 
-const SYNC_REQUEST = object({ Commit: 'string', Prune: 'boolean', Yes: 'boolean' })
+const SYNC_REQUEST = object({ Commit: 'string', Prune: 'boolean', Yes: 'boolean', NoBackup: 'boolean' })
 const FOLLOW_PATH = '/shoal/stacks/{name}/follow'
 const WEBHOOK_PATH = `${PUBLIC_PATH}stacks/{name}/webhook`
 const STACK_NAME = /^[a-zA-Z0-9]([a-zA-Z0-9_-]{0,61}[a-zA-Z0-9])?$/
@@ -46,6 +46,7 @@ const FOLLOW_REQUEST = object({
   Trusted: 'boolean',
   PlanOnly: 'boolean',
   AllowIncomplete: 'boolean',
+  NoBackup: 'boolean',
   IntervalSeconds: 'integer',
   Username: 'string',
   Password: 'string',
@@ -127,11 +128,11 @@ async function handleFollowRequest(deps: Deps, call: CallManager, request: ApiRe
 
 async function handleSyncRequest(call: CallManager, request: ApiRequest): Promise<number> {
   const name = authorizedStackName(request)
-  const { Commit = '', Prune, Yes } = (await request.optionalJson<SyncRequest>(SYNC_REQUEST)) ?? {}
+  const { Commit = '', Prune, Yes, NoBackup } = (await request.optionalJson<SyncRequest>(SYNC_REQUEST)) ?? {}
   const commit = Commit.trim().toLowerCase()
   if (!/^([0-9a-f]{7,64})?$/.test(commit))
     throw new ShoalError('invalid-argument', 'bad-parameter', 'a commit is named by its id, or its first seven digits')
-  const order = make('SyncOrder', { commit, prunes: Prune, isAgreed: Yes })
+  const order = make('SyncOrder', { commit, prunes: Prune, isAgreed: Yes, skipsBackup: NoBackup })
   const isScoped = scopeOf(request) !== undefined
   return (await call(FOLLOWS_RPC.order, { name, order, isScoped }, request.signal)).number
 }
@@ -167,7 +168,15 @@ function followFromJson(name: string, json: Partial<FollowRequest>, address: Git
   const trust = { knownHosts: KnownHosts, caCertificates: CACertificates }
   return make('PutFollowRequest', {
     name,
-    source: { remote, ref, folder, ...flags, ...lists, mayBeIncomplete: json.AllowIncomplete },
+    source: {
+      remote,
+      ref,
+      folder,
+      ...flags,
+      ...lists,
+      mayBeIncomplete: json.AllowIncomplete,
+      skipsBackup: json.NoBackup,
+    },
     login: { server: server.origin, username: Username, password: Password, ...trust },
     registryAuth: json.RegistryAuth,
     intervalMs: IntervalSeconds * 1_000,
@@ -202,6 +211,7 @@ export function followToJson(status: FollowStatus, hasOutput: boolean): FollowJs
     Trusted: source.isTrusted,
     PlanOnly: source.isPlanOnly,
     AllowIncomplete: source.mayBeIncomplete,
+    NoBackup: source.skipsBackup,
     IntervalSeconds: followed.intervalMs / 1_000,
     DeployKey: login?.server.startsWith('ssh:') === true ? (keys?.publicKey ?? '') : '',
     HostKeys: hostKeyFingerprints(login?.knownHosts ?? ''),

@@ -37,6 +37,7 @@ const REGISTRY_AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
 /** Extra hints by error code, for errors of `shoal up` that suggest a flag which a followed stack cannot pass. */
 const HINTS_BY_ERROR_CODE: Readonly<Record<string, string>> = {
   'ingress-off': 'For a followed stack: shoal swarm update --acme-directory letsencrypt',
+  'cluster-backup-failed': 'For a followed stack: shoal stack sync --no-backup STACK',
 }
 
 /** The source files and digests found so far. They are reported even if the deployment fails. */
@@ -141,6 +142,7 @@ function upOptionsOf({ stack, source, registryAuth: auth }: DeployRequest): UpOp
     host: source.hosts,
     prune: source.prunes,
     yes: source.isAgreed,
+    'no-backup': source.skipsBackup,
     'dry-run': source.isPlanOnly,
     'with-registry-auth': auth !== '',
     'no-secret-commands': true,

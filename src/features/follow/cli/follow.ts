@@ -27,6 +27,7 @@ const FLAGS = {
   interval: duration('Polling interval (default 1m)'),
   'known-hosts': text('Pin the SSH host keys in this file instead of scanning the server', { value: 'file' }),
   'new-host-key': toggle('Scan the server again and replace the pinned SSH host keys'),
+  'no-backup': toggle('Do not back the stack up before a migration, or a new image of a database'),
   'password-stdin': toggle('Read the password or token for HTTPS from standard input'),
   'plan-only': toggle('Build and plan each commit, and deploy only by shoal stack sync'),
   profile: texts('Also deploy the services of this profile', { value: 'name' }),
@@ -99,6 +100,7 @@ function optionsFromFlags(flags: FlagValues<typeof FLAGS>): Partial<FollowReques
     Trusted: flags.trusted,
     PlanOnly: flags['plan-only'],
     AllowIncomplete: flags['allow-incomplete'],
+    ...(flags['no-backup'] && { NoBackup: true }),
     NewHostKey: flags['new-host-key'],
     ...(flags.interval !== undefined && { IntervalSeconds: Math.floor(flags.interval / 1e9) }),
   }

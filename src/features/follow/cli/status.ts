@@ -80,6 +80,7 @@ function formatOptionsAsFlags(follow: FollowJson): readonly string[] {
     trusted: follow.Trusted,
     'plan-only': follow.PlanOnly,
     'allow-incomplete': follow.AllowIncomplete,
+    'no-backup': follow.NoBackup === true,
   }
   return [
     `--interval ${goDuration(follow.IntervalSeconds * 1e9)}`,

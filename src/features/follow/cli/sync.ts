@@ -18,6 +18,7 @@ export const STACK_SYNC = command({
   words: [1, 1],
   flags: {
     commit: text('Refuse unless the branch is at this commit; implies --wait', { value: 'id' }),
+    'no-backup': toggle('This time, do not back the stack up before a migration'),
     prune: toggle('This time, remove services that the file no longer has'),
     wait: toggle('Wait for the sync to finish, and exit with 1 if the commit is not deployed'),
     yes: toggle('This time, deploy even if a service is detached from its data, or a program loses its port', {
@@ -26,7 +27,12 @@ export const STACK_SYNC = command({
   },
   run: async (context, { words: [stack = ''], flags }) => {
     if (flags.commit?.trim() === '') throw notSyncedError('--commit is empty. Check that its variable is set')
-    const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
+    const request: SyncRequest = {
+      Commit: flags.commit ?? '',
+      Prune: flags.prune,
+      Yes: flags.yes,
+      ...(flags['no-backup'] && { NoBackup: true }),
+    }
     const { Number: number } = await callFollowApi(context, 'POST', stackPath(stack, 'sync'), request)
     if (!flags.wait && flags.commit === undefined)
       return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)

@@ -16,6 +16,8 @@ export interface FollowOptions {
   readonly Trusted: boolean
   readonly PlanOnly: boolean
   readonly AllowIncomplete: boolean
+  /** Deploys without the backup before a migration. Absent up to 0.4.0. */
+  readonly NoBackup?: boolean
   readonly IntervalSeconds: number
 }
 
@@ -90,6 +92,7 @@ export interface SyncRequest {
   readonly Commit?: string
   readonly Prune?: boolean
   readonly Yes?: boolean
+  readonly NoBackup?: boolean
 }
 
 /** Identifies a sync request. The sync has finished once `FollowJson.Answered` reaches this number. */

@@ -204,6 +204,7 @@ export class StackFollower implements AsyncDisposable {
       ...stored,
       prunes: stored.prunes || order?.prunes === true,
       isAgreed: stored.isAgreed || order?.isAgreed === true,
+      skipsBackup: stored.skipsBackup || order?.skipsBackup === true,
       isPlanOnly: stored.isPlanOnly && order === undefined,
     }
     const given = {

@@ -10,7 +10,10 @@ import { jobFailedError, pollBackupStatusUntil, shortBackupId } from './backup-s
 
 export const VOLUME_BACKUP = command({
   usage: '[OPTIONS] VOLUME',
-  note: "'shoal volume backups' lists the stored backups; 'shoal volume backup-status' shows the last and next one.",
+  note:
+    "'shoal backup create' saves a stack's volumes with its services. Choose this command for one volume alone, or " +
+    "for another repository. 'shoal volume backups' lists the stored backups; 'shoal volume backup-status' shows " +
+    'the last and next one.',
   examples: [
     'shoal volume backup shop_data  # to the repository of the label shoal.volume.backup',
     'shoal volume backup --secret backups shop_data',

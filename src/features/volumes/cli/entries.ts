@@ -28,7 +28,7 @@ export const VOLUME_DATA_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['volume backup'],
-    summary: 'Back up a volume now, to an encrypted repository',
+    summary: 'Back up a single volume now, without its services',
     load: async () => (await import('./backup.ts')).VOLUME_BACKUP,
   },
   {

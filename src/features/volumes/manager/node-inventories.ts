@@ -53,6 +53,12 @@ export class NodeInventories implements VolumeInventories {
     )
   }
 
+  unmarkedOn(nodeId: string): readonly string[] {
+    const { plain = [], empty = [], marks = {}, setAside = {} } = this.of(nodeId) ?? {}
+    const others = new Set([...empty, ...Object.keys(marks), ...Object.keys(setAside)])
+    return plain.filter(name => !others.has(name))
+  }
+
   /** Lists the nodes that hold data of the volume, each with the epoch (generation number) of that data. */
   dataOf(volumeId: string): readonly { readonly nodeId: string; readonly epoch: number }[] {
     return this.#find('held', volumeId).map(nodeId => ({

@@ -60,7 +60,7 @@ const firing = (): readonly string[] =>
     .map(({ kind }) => kind)
 
 test('status notes unprotected data until backups are on, and what they leave out is named', async () => {
-  assert.match(await app.run('status'), /Note: No backup covers app_data\. [^]*No troubles/)
+  assert.match(await app.run('status'), /Note: No backup covers the volumes of app\. [^]*No troubles/)
   assert.match(await app.run('backup enable ../backups.env'), /\(1 volume, .*\nLeft out: host path .*logs of app_logs/)
 })
 

@@ -152,7 +152,7 @@ const inService = async (name: string, script: string): Promise<string> =>
 
 test('the first page names data without a backup, and an admin backs the stack up', async () => {
   await inService('db', 'echo yesterday >/data/orders')
-  await admin.sees(/No backup covers shop_data/)
+  await admin.sees(/No backup covers the volumes of shop/)
   await assertSound(admin, 'cluster')
   await openShop(admin)
   await admin.sees(/migrate\s*completed\s+–[^]*Addresses\s+shop\.example\.test[^]*Backups are off/)

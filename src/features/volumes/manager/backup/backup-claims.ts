@@ -6,8 +6,14 @@ import type { TransferProgress } from '../../../../api/generated/volumes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { parseBackupSettings } from '../../../../api/swarm/volume/backup-settings.ts'
 import { ShoalError } from '../../../../base/errors.ts'
+import { isSameData } from '../../../../base/same-data.ts'
 import { liveTasksOf, prospectiveTasksOf } from '../../../../../manager/store/groups/volume-group.ts'
 import { readRepositorySecret } from './backup-jobs.ts'
+
+/** How long a node may take to ask for a new job's repository. */
+const UNCLAIMED_MS = 10 * 60_000
+/** How long a job may go without news. The node limits each phase itself, so this only catches a daemon that hangs. */
+const SILENT_MS = 6 * 3_600_000
 
 /** The leader's in-memory state of a backup or restore job. */
 interface JobState {
@@ -16,6 +22,12 @@ interface JobState {
   /** The repository that the job is writing to. */
   place?: string
   progress?: TransferProgress
+}
+
+/** When a backup job was first seen or last heard of, on the monotonic clock. */
+interface JobNews {
+  readonly atMs: number
+  readonly isClaimed: boolean
 }
 
 /**
@@ -34,11 +46,14 @@ export function volumesOfJob(view: StoreView, jobId: string, nodeId: string): re
   return [first, ...others]
 }
 
-/** Gives nodes the settings for their jobs, and lets one backup at a time write to a repository. */
+/** Gives nodes the settings for their jobs, and lets one backup at a time create or prune a repository. */
 export class BackupRepositoryClaims {
   readonly #jobs = new Map<string, JobState>()
   /** Jobs whose transaction is under way, so that the store may not have them yet. */
   readonly #starting = new Set<string>()
+  /** The jobs that were heard of since the last findStalled(). */
+  readonly #heard = new Set<string>()
+  #news: ReadonlyMap<string, JobNews> | undefined
 
   /** Runs `start`, which writes the job to the store, and keeps the job's repository settings in memory. */
   async withSettings<T>(jobId: string, settings: string, start: () => Promise<T>): Promise<T> {
@@ -54,6 +69,7 @@ export class BackupRepositoryClaims {
   claim(view: StoreView, jobId: string, nodeId: string): ClaimBackupResponse {
     const volumes = volumesOfJob(view, jobId, nodeId)
     this.forgetEnded(view)
+    this.#heard.add(jobId)
     const { move, backups } = volumes[0]
     const restore = move?.id === jobId ? move.restore : undefined
     const secret = restore?.secret ?? backups?.job?.secret ?? ''
@@ -92,7 +108,26 @@ export class BackupRepositoryClaims {
   }
 
   recordProgress(jobId: string, progress: TransferProgress): void {
+    if (!isSameData(progress, this.progressOf(jobId))) this.#heard.add(jobId)
     this.#jobs.set(jobId, { ...this.#jobs.get(jobId), progress })
+  }
+
+  /** Call it regularly. @returns why each stalled backup job is given up, by its id */
+  findStalled(view: StoreView, nowMs: number): ReadonlyMap<string, string> {
+    const before = this.#news
+    const newsOf = (id: string): JobNews =>
+      // An earlier leader may have answered the claim of a job that is there from the start.
+      this.#heard.has(id) || before === undefined
+        ? { atMs: nowMs, isClaimed: true }
+        : (before.get(id) ?? { atMs: nowMs, isClaimed: false })
+    const ids = view.list('volume').flatMap(({ backups }) => backups?.job?.id ?? [])
+    this.#news = new Map(ids.map(id => [id, newsOf(id)]))
+    this.#heard.clear()
+    const stalled = new Map<string, string>()
+    for (const [id, { atMs, isClaimed }] of this.#news)
+      if (nowMs - atMs >= (isClaimed ? SILENT_MS : UNCLAIMED_MS))
+        stalled.set(id, isClaimed ? 'its node has reported no progress for six hours' : 'its node did not begin it')
+    return stalled
   }
 
   progressOf(jobId: string): TransferProgress | undefined {

@@ -55,6 +55,8 @@ import {
   volumesToRestore,
 } from './plan-restore.ts'
 
+const STALL_CHECK_MS = 60_000
+
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
 /** Serves the backup RPCs of nodes and users while this manager is the leader. */
@@ -92,6 +94,26 @@ export class BackupService implements AsyncDisposable {
         signal,
       ),
     )
+    this.#group.run('end stalled backups', async signal => {
+      for (; ; await this.#deps.clock.sleep(STALL_CHECK_MS, signal))
+        await this.#endStalled(signal).catch((err: unknown) => {
+          signal.throwIfAborted()
+          this.#deps.logger.info('a stalled backup is ended later', { err })
+        })
+    })
+  }
+
+  async #endStalled(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#deps
+    const stalled = this.#claims.findStalled(store.view(), clock.monotonicMs())
+    if (stalled.size === 0) return
+    const nowMs = clock.nowMs()
+    await store.update(tx => {
+      for (const volume of tx.list('volume')) {
+        const message = stalled.get(volume.backups?.job?.id ?? '')
+        if (message !== undefined) tx.update('volume', failBackup(volume, { message }, nowMs))
+      }
+    }, signal)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -212,6 +234,7 @@ export class BackupService implements AsyncDisposable {
         )
     }, caller.signal)
     if (result === undefined) logger.warn('a backup failed', { volumes: names, reason: error })
+    else if (result.warning !== '') logger.warn('a backup has a warning', { volumes: names, reason: result.warning })
   }
 }
 
