@@ -21,10 +21,10 @@ export const QUESTIONS: readonly (readonly [question: string, pages: string, sou
   ['one-off tasks jobs', 'guide/one-off-tasks', 'moby/swarmkit/issues/2852'],
   ['migration of service volumes to another server', 'guide/volumes', 'Dokploy/dokploy/issues/2260'],
   ['nfs volume not mounted in all replicas', 'guide/shared-storage', 'moby/moby/issues/25202'],
-  ['re-join a manager node', 'guide/nodes guide/backup-and-recovery', 'moby/swarmkit/issues/891'],
+  ['re-join a manager node', 'guide/nodes guide/lost-managers', 'moby/swarmkit/issues/891'],
   ['per node monitoring', 'guide/monitoring guide/dashboard', 'Dokploy/dokploy/issues/2405'],
   ['container crash loop notification', 'guide/alerts', 'Dokploy/dokploy/issues/4339'],
   ['extract logs and job status', 'guide/logs', 'hashicorp/nomad/issues/6449'],
-  ['cluster fails to restart after quorum loss', 'guide/backup-and-recovery', 'k3s-io/k3s/issues/2227'],
+  ['cluster fails to restart after quorum loss', 'guide/lost-managers', 'k3s-io/k3s/issues/2227'],
   ['pending task never goes away', 'guide/troubleshooting', 'moby/moby/issues/36699'],
 ]

@@ -4,7 +4,7 @@ import { testPage } from './reader/reader.ts'
 /** Not the default port, as in a cluster that was adopted from Docker Swarm. A recovery must keep it. */
 const ADDRESS = '10.99.0.1:2378'
 
-testPage('backup-and-recovery', { hosts: 3, managers: 0 }, async reader => {
+testPage('lost-managers', { hosts: 3, managers: 0 }, async reader => {
   const { lab } = reader
   reader.environment['DOCKER_HOST'] = `unix://${lab.socket(1)}`
   await lab.ok(1, 'swarm', 'init', '--listen-addr', ADDRESS, '--advertise-addr', ADDRESS)
