@@ -7,8 +7,9 @@ import { ShoalError } from '../../../base/errors.ts'
 import { isSameData } from '../../../base/same-data.ts'
 
 const PLAN_NAME = 'cluster'
-/** Restores are counted apart, so that backups cannot crowd them out. */
 const OPEN_RUNS_MAX = 40
+/** Further places, so that backups cannot crowd out a restore. */
+const RESTORES_EXTRA = 4
 /** Ended runs stay for the clients that follow them. */
 const ENDED_RUNS_MAX = 20
 /** Someone waits for a restore, and a deployment for its backup. */
@@ -21,7 +22,7 @@ export const RESULTS = resourceKind({
   countMax: 2_000,
   bytesMax: 32_768,
 })
-export const RUN = resourceKind({ type: 'backup-run', message: 'BackupRun', countMax: 128, bytesMax: 2 ** 20 })
+export const RUN = resourceKind({ type: 'backup-run', message: 'BackupRun', countMax: 64, bytesMax: 2 ** 20 })
 
 export function backupPlanOf(view: StoreView): BackupPlan | undefined {
   return PLAN.get(view, PLAN_NAME)?.value
@@ -97,9 +98,8 @@ export function queueRun(tx: StoreTx, id: string, order: BackupOrder, nowMs: num
     run => !run.isCancelled && isSameData(run.order, order) && (order.action !== 'backup' || blockerOf(run, open)),
   )
   if (same !== undefined) return same.id
-  const isRestore = order.action === 'restore'
-  if (open.filter(run => (orderOf(run).action === 'restore') === isRestore).length >= OPEN_RUNS_MAX)
-    throw backupError(`${OPEN_RUNS_MAX} ${isRestore ? 'restores' : 'backups and tests'} are waiting; try again later`)
+  if (open.length >= OPEN_RUNS_MAX + (order.action === 'restore' ? RESTORES_EXTRA : 0))
+    throw backupError(`${open.length} backups, tests and restores are open; try again later, or cancel some`)
   const ended = RUN.list(tx)
     .filter(({ value }) => value.endedAtMs > 0)
     .sort((a, b) => b.value.endedAtMs - a.value.endedAtMs)
