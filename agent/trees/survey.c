@@ -93,8 +93,10 @@ static void survey(int directory) {
         else pass_over_vanished();
     }
     names_free(names);
-    close(directory);
     path[end] = 0;
+    /* Read last, the ctime also shows an entry that has vanished during the scan. */
+    if (fstat(directory, &own) != 0) die(path);
+    close(directory);
     sha256_text(&hash, digest);
     put_record(ctime_ms(&own) >= earlier_ms ? 'D' : 'd', digest);
 }

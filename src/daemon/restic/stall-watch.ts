@@ -25,7 +25,7 @@ export function watchForStall(
   measure: () => Usage | undefined,
   onStall: (idleMs: number) => void,
 ): Disposable {
-  const samples = [measure()]
+  const samples: (Usage | undefined)[] = []
   let computingMs = 0
   const check = (): void => {
     const now = measure()

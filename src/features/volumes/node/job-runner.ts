@@ -95,17 +95,33 @@ export interface VolumeRecordWaiter {
 /** Derives the jobs of one kind from the volume records. Pure, and called after each change. */
 export type FindJobs = (volumes: readonly Volume[]) => readonly VolumeJob[]
 
-/** The data of volumes at one instant, in folders that nothing writes to. Disposal deletes them. */
-interface VolumeSnapshot extends AsyncDisposable {
-  /** Snapshot folders, by volume id. */
-  readonly paths: ReadonlyMap<string, string>
+/** The data of volumes at one instant. Disposal deletes the copies that it needed. */
+export interface VolumeSnapshot extends AsyncDisposable {
+  /** Folders by the name of their volume. */
+  readonly volumes: ReadonlyMap<string, string>
+  /** Folders that cover parts of those, outer ones first, by a path that begins with the volume's name. */
+  readonly layers?: ReadonlyMap<string, string>
+  /** The live folders of the volumes that are not copied as a whole, by name. */
+  readonly inPlace?: ReadonlyMap<string, string>
   readonly atMs: number
   /** For how long containers were frozen. */
-  readonly pauseMs: number
+  readonly pauseMs?: number
+  /** Whether what is read in place has stayed as it was. What was read before this call is valid only then. */
+  isIntact?(): Promise<boolean>
+}
+
+export interface SnapshotOrder {
+  /** Settles when the repository has answered. Nothing is copied or frozen until then, and no hook runs. */
+  readonly opened: Promise<unknown>
+  readonly mayReadInPlace: boolean
 }
 
 /** Runs the hooks of volumes that this node owns, and takes their snapshot while their containers are frozen. */
-export type TakeSnapshot = (volumes: readonly Volume[], signal: AbortSignal) => Promise<VolumeSnapshot>
+export type TakeSnapshot = (
+  volumes: readonly Volume[],
+  order: SnapshotOrder,
+  signal: AbortSignal,
+) => Promise<VolumeSnapshot>
 
 /** Staging folders (trees) next to the node's volumes, into which transfers and restores write. */
 export interface StagingFolders {

@@ -56,6 +56,11 @@ export class TreeStore implements StagingFolders {
     this.#root = join(host.volumesFolder, TREES_FOLDER)
   }
 
+  /** The folder that holds all trees of a volume. */
+  folderOfTrees(volumeId: string): string {
+    return join(this.#root, volumeId)
+  }
+
   dataOf(volumeId: string, treeId: string): string {
     return join(this.#folderOf(volumeId, treeId), 'data')
   }

@@ -19,7 +19,7 @@ import { containersMounting, type VolumeHost, type MountingContainer } from '../
 import type { OpenRepository } from './repository.ts'
 import { assertComplete } from '../../../../daemon/restic/list-snapshots.ts'
 import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
-import type { BackupSource } from './save-backup.ts'
+import type { SaveBackupRequest } from './save-backup.ts'
 
 /** Maximum number of backups in a listing, so that it fits into one RPC message. The newest are returned. */
 const LISTED_BACKUPS_MAX = 2_000
@@ -128,15 +128,7 @@ async function backUp(
     const progress = make('TransferProgress', { bytes, totalBytes })
     deps.call(BACKUP_NODE_RPC.report, request({ progress }), { signal }).then(done, done)
   }
-  const takeSource = async (): Promise<BackupSource> => {
-    const snapshot = await deps.takeSnapshot(volumes, signal)
-    return {
-      volumes: new Map(volumes.map(volume => [volumeName(volume), snapshot.paths.get(volume.id) ?? ''])),
-      atMs: snapshot.atMs,
-      pauseMs: snapshot.pauseMs,
-      [Symbol.asyncDispose]: async () => snapshot[Symbol.asyncDispose](),
-    }
-  }
+  const takeSource: SaveBackupRequest['takeSource'] = order => deps.takeSnapshot(volumes, order, signal)
   let outcome: Partial<ReportBackupRequest>
   try {
     const { settings, clusterId, incarnation, services, images, expectsRepository } = await acquireRepository(

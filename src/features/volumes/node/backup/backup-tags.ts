@@ -14,6 +14,11 @@ export const INCOMPLETE_TAG = 'incomplete'
  * the exclusive lock, which another backup or restore may block for hours.
  */
 export const RECEIPT_TAG_PREFIX = 'confirms='
+/**
+ * Tag of a backup that was read in place. Once it is complete, its files are proven to match their ctimes, so the next
+ * one may skip those that still have them. In any other snapshot, a file may have changed while restic read it.
+ */
+export const IN_PLACE_TAG = 'in-place'
 /** Validates volume names read from snapshot tags, since they are used in paths and patterns. */
 const VOLUME_NAME_PATTERN = /^[a-zA-Z0-9][\w.-]*$/
 
@@ -85,6 +90,12 @@ export function snapshotsCompleteByReceipt(snapshots: readonly ResticSnapshot[])
   return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE_TAG) && ids.some(short => id.startsWith(short)))
 }
 
+/** The snapshots that count as backups. */
+export function completeSnapshots(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
+  const confirmed = snapshotsCompleteByReceipt(snapshots)
+  return snapshots.filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))
+}
+
 /** Snapshots of failed backups, and receipts that are no longer needed. */
 export function leftoverSnapshots(snapshots: readonly ResticSnapshot[]): readonly ResticSnapshot[] {
   const confirmed = snapshotsCompleteByReceipt(snapshots)
@@ -106,10 +117,8 @@ export async function findBackups(
   signal: AbortSignal,
 ): Promise<FoundBackups> {
   const { snapshots, warnings } = await findSnapshots(restic, [], signal)
-  const confirmed = snapshotsCompleteByReceipt(snapshots)
   // Also match the original id: retagging changes a snapshot's id, and a user may have saved the old id.
-  const backups = snapshots
-    .filter(each => each.tags?.includes(COMPLETE_TAG) || confirmed.includes(each))
+  const backups = completeSnapshots(snapshots)
     .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))
     .map(snapshotToBackup)
     .filter(({ volumes }) => volume === '' || volumes.includes(volume))

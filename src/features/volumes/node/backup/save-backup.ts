@@ -2,8 +2,11 @@ import type { Backup } from '../../../../api/generated/backups.ts'
 import type { BackupResult } from '../../../../api/generated/objects.ts'
 import { keepOptions } from '../../../../api/swarm/volume/volume-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../base/errors.ts'
+import type { SnapshotOrder, VolumeSnapshot } from '../job-runner.ts'
 import {
   COMPLETE_TAG,
+  completeSnapshots,
+  IN_PLACE_TAG,
   snapshotsCompleteByReceipt,
   RECEIPT_TAG_PREFIX,
   findSnapshots,
@@ -22,13 +25,8 @@ import {
 } from '../../../../daemon/restic/restic.ts'
 import { scanSparseFiles } from './sparse-files.ts'
 
-/** A point-in-time snapshot of the volumes to back up. Disposal releases the snapshot. */
-export interface BackupSource extends AsyncDisposable {
-  /** Folders by the name of their volume. */
-  readonly volumes: ReadonlyMap<string, string>
-  readonly atMs: number
-  readonly pauseMs?: number
-}
+/** How often a backup tries to read in place, before it copies everything. */
+const IN_PLACE_ATTEMPTS_MAX = 2
 
 export interface SaveBackupRequest {
   readonly labels: Pick<
@@ -37,8 +35,7 @@ export interface SaveBackupRequest {
   >
   readonly keep: string
   readonly expectsRepository: boolean
-  /** Takes the snapshot. Called only once the repository is open, so that containers are not frozen needlessly. */
-  readonly takeSource: () => Promise<BackupSource>
+  readonly takeSource: (order: SnapshotOrder) => Promise<VolumeSnapshot>
   readonly onProgress: (bytes: number, totalBytes: number) => void
 }
 
@@ -68,7 +65,6 @@ export async function saveBackup(
   signal: AbortSignal,
 ): Promise<SavedBackup> {
   const series = `series=${request.labels.series}`
-  await openOrCreate(restic, request.expectsRepository, signal)
   const saved = await saveSnapshot(restic, request, signal).catch(async (error: unknown) => {
     await cleanUpAfter(error, restic, series, signal)
     throw error
@@ -101,12 +97,19 @@ export async function saveBackup(
   }
 }
 
-async function openOrCreate(restic: Restic, isExpected: boolean, signal: AbortSignal): Promise<void> {
+/** @returns the id of the snapshot by which restic may skip unchanged files that it reads in place */
+async function openOrCreate(
+  restic: Restic,
+  { labels, expectsRepository }: SaveBackupRequest,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   try {
-    await restic.run(['cat', 'config', '--no-lock'], signal)
+    const { snapshots } = await findSnapshots(restic, [], signal)
+    const wanted = [IN_PLACE_TAG, ...labels.volumeIds.map(id => `volume-id=${id}`)]
+    return completeSnapshots(snapshots).findLast(({ tags }) => wanted.every(tag => tags?.includes(tag)))?.id
   } catch (error) {
     if (!hasCode(error, 'no-backup-repository')) throw error
-    if (isExpected)
+    if (expectsRepository)
       throw new ShoalError(
         'not-found',
         'no-backup-repository',
@@ -114,23 +117,55 @@ async function openOrCreate(restic: Restic, isExpected: boolean, signal: AbortSi
           '`shoal volume backup --init`',
       )
     await restic.run(['init', '-q'], signal)
+    return undefined
   }
 }
 
+/** Takes a snapshot and uploads it, and does so again if files that were read in place have changed meanwhile. */
 async function saveSnapshot(
   restic: Restic,
-  { labels, takeSource, onProgress }: SaveBackupRequest,
+  request: SaveBackupRequest,
   signal: AbortSignal,
 ): Promise<Omit<SavedBackup, 'warning'>> {
-  await using source = await takeSource()
-  const { volumes, atMs, pauseMs } = source
-  const { bytes, volumeBytes, sparseList } = await scanSparseFiles(restic.host.processes, volumes, signal)
+  const opened = openOrCreate(restic, request, signal)
+  const settled = Promise.allSettled([opened])
+  let addedBytes = 0
+  try {
+    for (let attempt = 0; ; attempt++) {
+      await using source = await request.takeSource({ opened, mayReadInPlace: attempt < IN_PLACE_ATTEMPTS_MAX })
+      const isIntact = async (): Promise<boolean> => (await source.isIntact?.()) ?? true
+      const saved = await upload(restic, request, source, opened, signal).catch(async (error: unknown) => {
+        // restic also fails on a file or folder that has vanished.
+        const mayBeChange = hasCode(error, 'backup-incomplete') || hasCode(error, 'restic-failed')
+        if (!mayBeChange || (await isIntact())) throw error
+      })
+      addedBytes += saved?.addedBytes ?? 0
+      if (saved !== undefined && (await isIntact())) return { ...saved, addedBytes }
+    }
+  } finally {
+    await settled
+  }
+}
+
+async function upload(
+  restic: Restic,
+  { labels, onProgress }: SaveBackupRequest,
+  { volumes, layers, inPlace = new Map<string, string>(), atMs, pauseMs }: VolumeSnapshot,
+  opened: Promise<string | undefined>,
+  signal: AbortSignal,
+): Promise<Omit<SavedBackup, 'warning'>> {
+  const scanned = new Map([...volumes, ...inPlace])
+  const { bytes, volumeBytes, sparseList } = await scanSparseFiles(restic.host, scanned, signal)
+  const parent = await opened
   const hasHoles = sparseList.length > 0
   const names = [...volumes.keys()]
   const args = [
     ...['backup', '--json', '--host', labels.hostname],
     ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
     ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE_TAG].join(',')],
+    ...(inPlace.size === 0
+      ? []
+      : ['--tag', IN_PLACE_TAG, ...(parent === undefined ? ['--force'] : ['--parent', parent])]),
     ...['--', ...names, ...(hasHoles ? [SPARSE_LIST_FILE_NAME] : [])],
   ]
   let summary: ResticBackupOutputLine | undefined
@@ -142,7 +177,7 @@ async function saveSnapshot(
     if (message.message_type === 'error' && message.during !== 'scan' && unread.count++ === 0)
       unread.first = message.item ?? ''
   }
-  const options = { volumes, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
+  const options = { volumes, layers, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
   const { code } = await retryWhileLocked(restic, () => restic.run(args, signal, options), signal)
   if (code !== 0) throw incompleteBackupError(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
   if (summary?.snapshot_id === undefined) throw resticFailedError('restic did not report a snapshot')

@@ -1,7 +1,11 @@
 import { constants } from 'node:fs'
 import { lstat, open, realpath } from 'node:fs/promises'
 import type { Kernel, KernelProcesses } from '../../../../../agent/kernel/kernel.ts'
+import { abortable } from '../../../../base/async/abort.ts'
 import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
+import type { ResticDeps } from '../../../../daemon/restic/restic.ts'
+import { watchForStall } from '../../../../daemon/restic/stall-watch.ts'
+import { SNAPSHOT_STALL_MS, snapshotStalledError } from './snapshot-watch.ts'
 
 /** Maximum size of the list of sparse files. Files that do not fit in the list are restored without holes. */
 const LIST_BYTES_MAX = 8 * 2 ** 20
@@ -18,7 +22,7 @@ export type SparseFileKernel = {
 
 /** Returns the apparent size of the volumes' files, and the list of sparse files. @param volumes folders by name */
 export async function scanSparseFiles(
-  processes: Pick<KernelProcesses, 'run'>,
+  { processes, clock }: Pick<ResticDeps, 'processes' | 'clock'>,
   volumes: ReadonlyMap<string, string>,
   signal: AbortSignal,
 ): Promise<{ readonly bytes: number; readonly volumeBytes: Record<string, number>; readonly sparseList: Buffer }> {
@@ -26,10 +30,19 @@ export async function scanSparseFiles(
   const volumeBytes: Record<string, number> = {}
   // File names are bytes, which latin1 keeps.
   let list = ''
+  const printed = { bytes: 0, cpuTicks: 0 }
+  const stall = new AbortController()
+  using _watch = watchForStall(
+    clock,
+    SNAPSHOT_STALL_MS,
+    () => ({ ...printed }),
+    idleMs => stall.abort(snapshotStalledError(idleMs)),
+  )
   for (const [name, folder] of volumes) {
     const before = bytes
     let rest = ''
     const onStdout = (chunk: Uint8Array): void => {
+      printed.bytes += chunk.length
       const entries = (rest + Buffer.from(chunk).toString('latin1')).split('\0')
       rest = entries.pop() ?? ''
       for (const entry of entries) {
@@ -41,7 +54,8 @@ export async function scanSparseFiles(
     }
     // Errors from find are ignored, since restic reports unreadable files itself.
     const argv = ['find', folder, '-xdev', '-type', 'f', '-printf', '%s %b %n /%P\\0']
-    await processes.run(argv, { onStdout, onStderr: () => undefined, signal })
+    const options = { onStdout, onStderr: () => undefined, signal: AbortSignal.any([signal, stall.signal]) }
+    await abortable(processes.run(argv, options), stall.signal)
     volumeBytes[name] = Math.round(bytes - before)
   }
   return { bytes: Math.round(bytes), volumeBytes, sparseList: Buffer.from(list, 'latin1') }

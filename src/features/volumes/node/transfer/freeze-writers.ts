@@ -53,27 +53,26 @@ async function freezeNow(
   watchdog.on('error', () => undefined).resume()
   // A health check fails or hangs in a frozen container, and would get its task replaced.
   const suspensions = containerIds.flatMap(id => engine.suspendHealthChecks(id) ?? [])
-  let isOver = false
-  let isExpired = false
+  const state = { isOver: false, isExpired: false }
   const end = (): boolean => {
-    if (isOver) return false
-    isOver = true
+    if (state.isOver) return false
+    state.isOver = true
     timer.cancel()
     const wasFrozen = all.every(cgroup => isFrozen(kernel, cgroup))
     for (const cgroup of cgroups) thawQuietly(host, cgroup)
     for (const suspension of suspensions) suspension[Symbol.dispose]()
     watchdog.end('x')
     onEnd()
-    return wasFrozen && !isExpired
+    return wasFrozen && !state.isExpired
   }
   const timer = clock.after(limitMs, () => {
-    isExpired = true
+    state.isExpired = true
     end()
   })
   // Freeze the containers in parallel, so that the snapshot shows them all at the same point in time.
   const results = await Promise.allSettled(cgroups.map(cgroup => freeze(kernel, cgroup, clock)))
   // Thaw again if the time limit has passed: on cgroup v1, freeze() keeps rewriting the state even after the limit.
-  if (isOver) for (const cgroup of cgroups) thawQuietly(host, cgroup)
+  if (state.isOver) for (const cgroup of cgroups) thawQuietly(host, cgroup)
   const failed = results.find(result => result.status === 'rejected')
   if (failed === undefined) return { end }
   end()

@@ -49,6 +49,8 @@ export interface LocalSourceOptions {
 export class LocalSource implements TransferSource, AsyncDisposable {
   /** For how long the containers were frozen. */
   pauseMs = 0
+  /** What it is waiting for, if that shows in the usage of no process. */
+  waitsFor: 'hook' | 'freeze' | 'disk' | undefined
   readonly #options: LocalSourceOptions
   readonly #id: string
   readonly #folder: string
@@ -109,11 +111,15 @@ export class LocalSource implements TransferSource, AsyncDisposable {
   }
 
   async stamp(): Promise<number> {
-    const { clock, kernel, volumesFolder } = this.#options.host
-    const stampMs = clock.nowMs() - CTIME_MARGIN_MS
+    const stampMs = this.#options.host.clock.nowMs() - CTIME_MARGIN_MS
     // Flush dirty pages: a write through mmap updates the file's ctime only if the page was clean.
-    await kernel.mounts.sync(volumesFolder)
+    await this.flush()
     return stampMs
+  }
+
+  async flush(): Promise<void> {
+    const { kernel, volumesFolder } = this.#options.host
+    await this.#waitFor('disk', kernel.mounts.sync(volumesFolder))
   }
 
   async survey(volumeId: string, query: FileScanQuery): Promise<AsyncIterable<Uint8Array>> {
@@ -131,7 +137,7 @@ export class LocalSource implements TransferSource, AsyncDisposable {
   }
 
   async before(): Promise<boolean> {
-    return this.#options.purpose === 'copy' && this.#hooks.before(this.#options.signal)
+    return this.#options.purpose === 'copy' && this.#waitFor('hook', this.#hooks.before(this.#options.signal))
   }
 
   async hold(sinceMs: number): Promise<void> {
@@ -140,7 +146,7 @@ export class LocalSource implements TransferSource, AsyncDisposable {
     const mayClone = await this.canClone()
     const writers = purpose === 'move' ? [] : (await this.#writers()).map(({ id }) => id)
     const freezes = purpose === 'copy' && this.freezeMs > 0 && writers.length > 0
-    const freeze = freezes ? { freeze: await freezeWriters(host, writers, this.freezeMs) } : {}
+    const freeze = freezes ? { freeze: await this.#waitFor('freeze', freezeWriters(host, writers, this.freezeMs)) } : {}
     this.#hold = { atMs: host.clock.monotonicMs(), writers, ...freeze }
     if (mayClone) await this.#clone(sinceMs)
   }
@@ -166,6 +172,11 @@ export class LocalSource implements TransferSource, AsyncDisposable {
     await this.#hooks.after().catch((err: unknown) => this.#options.host.logger.warn('a hook failed', { err }))
     await this.#clones[Symbol.asyncDispose]()
     await rm(this.#folder, { recursive: true, force: true })
+  }
+
+  async #waitFor<T>(what: LocalSource['waitsFor'], work: Promise<T>): Promise<T> {
+    this.waitsFor = what
+    return work.finally(() => (this.waitsFor = undefined))
   }
 
   async #clone(sinceMs: number): Promise<void> {

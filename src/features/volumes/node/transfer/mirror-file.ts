@@ -20,12 +20,18 @@ const NOTHING = Buffer.alloc(0)
  * @param name a relative path, as latin1
  * @returns false for a file that is left to rsync: small, sparse, hard-linked, or behind a symbolic link
  */
-export async function mirrorFile(from: string, into: string, name: string, signal: AbortSignal): Promise<boolean> {
+export async function mirrorFile(
+  from: string,
+  into: string,
+  name: string,
+  signal: AbortSignal,
+  onBytes?: (count: number) => void,
+): Promise<boolean> {
   const pair = findPair(from, into, name)
   if (pair === undefined) return false
   try {
     signal.throwIfAborted()
-    await patch(pair, signal)
+    await patch(pair, signal, onBytes)
     return true
   } catch (error) {
     throw (error as NodeJS.ErrnoException).code === 'ENOSPC' ? transferFailedError('the disk is full', error) : error
@@ -65,7 +71,11 @@ function findPair(from: string, into: string, name: string): FilePair | undefine
 }
 
 /** Also copies new files: Node's copyFile never returns if its source shrinks, and cannot be cancelled. */
-async function patch({ fd, target: path, isNew }: FilePair, signal: AbortSignal): Promise<void> {
+async function patch(
+  { fd, target: path, isNew }: FilePair,
+  signal: AbortSignal,
+  onBytes?: (count: number) => void,
+): Promise<void> {
   await using source = await open(`/proc/self/fd/${fd}`, 'r')
   await using target = await open(path, isNew ? 'wx' : 'r+', 0o600)
   const { size } = await source.stat()
@@ -83,6 +93,7 @@ async function patch({ fd, target: path, isNew }: FilePair, signal: AbortSignal)
         await readAt(source, wanted, offset),
         isNew ? NOTHING : await readAt(target, present, offset),
       )
+      onBytes?.(Math.min(CHUNK_BYTES, size - offset))
     }
   }
   for (const result of await Promise.allSettled(Array.from({ length: READERS }, work)))

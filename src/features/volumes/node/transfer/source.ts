@@ -30,6 +30,8 @@ export interface FileScanQuery {
 export interface TransferSource {
   /** The folder with a volume's data, if the source is on this host. */
   folderOf?(volumeId: string): string
+  /** Flushes the disk of a source on this host. */
+  flush?(): Promise<void>
   /** Returns the size, file counts and labels of each volume, by volume id. */
   describe(): Promise<Readonly<Record<string, VolumeStats>>>
   /** Returns what `shoal up` has sent to a volume; undefined if that is not known. */

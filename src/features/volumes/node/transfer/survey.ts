@@ -1,5 +1,6 @@
 /** Scans of a volume by `shoal-monitor --survey`; agent/trees/survey.c has the format of the records. */
 import { createWriteStream } from 'node:fs'
+import { addAbortSignal, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { messageOf } from '../../../../base/errors.ts'
 import type { VolumeHost } from '../volume-host.ts'
@@ -47,7 +48,10 @@ export async function* scanVolumeFiles(
 ): AsyncIterable<Uint8Array> {
   const times = [earlierMs, sinceMs].map(ms => String(Math.floor(ms)))
   try {
-    for await (const chunk of kernel.processes.filter([monitorPath, '--survey', folder, kinds, ...times])) {
+    const output = kernel.processes.filter([monitorPath, '--survey', folder, kinds, ...times])
+    // A scan that prints nothing must be ended too.
+    if (output instanceof Readable) addAbortSignal(signal, output)
+    for await (const chunk of output as AsyncIterable<Uint8Array>) {
       signal.throwIfAborted()
       yield chunk
     }

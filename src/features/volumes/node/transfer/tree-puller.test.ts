@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createLinuxKernel } from '../../../../../agent/kernel/linux/linux-kernel.ts'
+import { changer, describeTree } from '../../../../../test/support/changing-files.ts'
 import { MONITOR_PATH } from '../../../../../test/support/monitor-path.ts'
 import { SeededRandom } from '../../../../platform/clock/seeded-random.ts'
 import { SystemClock } from '../../../../platform/clock/system-clock.ts'
@@ -16,75 +16,12 @@ import * as fs from 'node:fs'
 /** Among its changes is a folder that becomes a hard link. */
 const seed = Number(process.env['SEED'] ?? 23)
 const GENERATIONS = 4
-const NAMES = ['a', 'b', '#c', 'd *', 'é\n']
 /** ctimes advance with the kernel's timer tick. */
 const TICK_MS = 11
 const skip = process.getuid?.() === 0 ? false : "needs root for rsync's chroot"
 const signal = new AbortController().signal
 const kernel = createLinuxKernel()
 const host = { kernel, monitorPath: MONITOR_PATH, random: new SeededRandom(0), clock: new SystemClock() }
-
-function pathsIn(folder: string): string[] {
-  return fs.readdirSync(folder, { withFileTypes: true }).flatMap(entry => {
-    const path = join(folder, entry.name)
-    return [path, ...(entry.isDirectory() ? pathsIn(path) : [])]
-  })
-}
-
-/** A line for each entry. Hard links show as the first name of their inode. */
-function describe(tree: string): readonly string[] {
-  const firstNames = new Map<bigint, string>()
-  const attributes = execFileSync('getfattr', ['-R', '-P', '-h', '-d', '.'], { cwd: tree, encoding: 'utf8' })
-  const entries = [tree, ...pathsIn(tree).sort()].map(path => {
-    const stats = fs.lstatSync(path, { bigint: true })
-    if (!firstNames.has(stats.ino)) firstNames.set(stats.ino, path.slice(tree.length))
-    const text = stats.isFile() ? fs.readFileSync(path, 'utf8') : stats.isSymbolicLink() ? fs.readlinkSync(path) : ''
-    return [path.slice(tree.length), stats.mode, stats.uid, stats.mtimeNs, firstNames.get(stats.ino), text].join(' ')
-  })
-  return [...entries, ...attributes.split('\n\n').sort()]
-}
-
-/** Does what services do to their files, and what defeats a comparison by size and mtime. */
-function changer(tree: string, random: SeededRandom): (count: number) => void {
-  let serial = 1_000
-  const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T
-  const write = (path: string, mtime = ++serial): void => {
-    fs.writeFileSync(path, String(++serial))
-    fs.utimesSync(path, mtime, mtime)
-  }
-  return count => {
-    for (let step = 0; step < count; step++) {
-      const all = pathsIn(tree).sort()
-      const folders = [tree, ...all.filter(path => fs.lstatSync(path).isDirectory())]
-      const files = all.filter(path => fs.lstatSync(path).isFile())
-      const [any, file, fresh] = [
-        pick<string | undefined>(all),
-        pick<string | undefined>(files),
-        join(pick(folders), pick(NAMES)),
-      ]
-      const create = (make: () => void) => (): void => {
-        if (file?.startsWith(fresh) === true || any?.startsWith(fresh) === true) return
-        fs.rmSync(fresh, { recursive: true, force: true })
-        make()
-      }
-      const creations = [create(() => write(fresh)), create(() => fs.mkdirSync(fresh))]
-      if (any === undefined || file === undefined) pick(creations)()
-      else
-        pick([
-          ...creations,
-          ...creations,
-          create(() => fs.linkSync(file, fresh)),
-          create(() => fs.symlinkSync(`/nowhere/${++serial}`, fresh)),
-          create(() => fresh.startsWith(any) || fs.renameSync(any, fresh)),
-          () => write(file),
-          () => write(file, fs.statSync(file).mtimeMs / 1000),
-          () => fs.rmSync(file),
-          () => fs.lchownSync(pick([tree, any]), ++serial, 0),
-          () => kernel.mounts.setAttribute(pick([file, ...folders]), 'user.note', Buffer.from(String(++serial))),
-        ])()
-    }
-  }
-}
 
 async function copyGenerations(top: string): Promise<void> {
   const volume = join(top, 'volume')
@@ -112,7 +49,7 @@ async function copyGenerations(top: string): Promise<void> {
     else fs.renameSync(spare.folder, into)
     const basis = previous && { ...previous, spareSinceMs: spare?.sinceMs }
     const facts = await measureTree(host, volume, signal)
-    const before = previous && describe(previous.folder)
+    const before = previous && describeTree(previous.folder)
     const puller = new TreePuller({ host, source, volumeId: 'v', facts, into, basis, onBytes: () => {}, signal })
     const firstMs = await stamp()
     isLive = true
@@ -122,8 +59,8 @@ async function copyGenerations(top: string): Promise<void> {
     change(5)
     isLive = false
     await puller.changes(sinceMs, false)
-    assert.deepEqual(describe(into), describe(volume), `seed ${seed}, copy ${generation}`)
-    assert.deepEqual(previous && describe(previous.folder), before, `seed ${seed}, the copy before ${generation}`)
+    assert.deepEqual(describeTree(into), describeTree(volume), `seed ${seed}, copy ${generation}`)
+    assert.deepEqual(previous && describeTree(previous.folder), before, `seed ${seed}, the copy before ${generation}`)
     copies.push({ folder: into, sinceMs })
     change(12)
   }

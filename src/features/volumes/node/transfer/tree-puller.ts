@@ -39,11 +39,20 @@ export interface IncrementalBase {
   readonly spareSinceMs?: number | undefined
 }
 
+/** The part of a volume that is to be copied. */
+export interface VolumePart {
+  /** rsync's rules for it. */
+  readonly filters: readonly string[]
+  /** Whether a record of a scan concerns it. */
+  includes(record: string): boolean
+}
+
 interface TreePullerOptions {
   readonly host: Pick<VolumeHost, 'kernel' | 'monitorPath' | 'random' | 'clock'>
   readonly source: Pick<TransferSource, 'survey' | 'rsync' | 'folderOf'>
   readonly volumeId: string
   readonly facts: Omit<VolumeStats, 'labels'>
+  readonly part?: VolumePart | undefined
   /** The folder to fill, which nothing else writes to. */
   readonly into: string
   readonly basis?: IncrementalBase | undefined
@@ -104,14 +113,14 @@ export class TreePuller {
 
   /** Copies the listed files. On one host, large ones are compared directly, and rsync only sets their attributes. */
   async #copyFiles(files: PathList, options: readonly string[], isLive: boolean): Promise<void> {
-    const { source, volumeId, into, signal } = this.#options
+    const { source, volumeId, into, onBytes, signal } = this.#options
     if (!this.#isLocal) return this.#rsyncList(files, options, isLive)
     const from = source.folderOf?.(volumeId) ?? ''
     await using mirrored = new PathList(`${into}.mirrored`)
     await using others = new PathList(`${into}.others`)
     for await (const names of files.read()) {
       const done = new Set<string>()
-      for (const name of names) if (await mirrorFile(from, into, name, signal)) done.add(name)
+      for (const name of names) if (await mirrorFile(from, into, name, signal, onBytes)) done.add(name)
       await mirrored.add([...done])
       await others.add(names.filter(name => !done.has(name)))
     }
@@ -184,7 +193,7 @@ export class TreePuller {
   }
 
   async #survey(query: FileScanQuery): Promise<SurveyLists> {
-    const { source, volumeId, into } = this.#options
+    const { source, volumeId, part, into } = this.#options
     const listOf = (name: string): PathList => new PathList(`${into}.${name}`)
     const paths = {
       changed: listOf('changed'),
@@ -193,7 +202,8 @@ export class TreePuller {
       large: listOf('large'),
     }
     const folder = listOf('folders')
-    for await (const records of splitAtNul(await source.survey(volumeId, query))) {
+    for await (const all of splitAtNul(await source.survey(volumeId, query))) {
+      const records = part === undefined ? all : all.filter(record => part.includes(record))
       const ofKind = (...kinds: string[]): string[] => records.filter(record => kinds.includes(record.charAt(0)))
       await folder.add(ofKind(SURVEY_RECORD_KINDS.folder, SURVEY_RECORD_KINDS.changedFolder))
       for (const [kind, list] of Object.entries(paths))
@@ -211,11 +221,12 @@ export class TreePuller {
   }
 
   async #rsync(options: readonly string[], isLive: boolean): Promise<void> {
-    const { host, source, volumeId, facts, into, onBytes, signal } = this.#options
+    const { host, source, volumeId, facts, part, into, onBytes, signal } = this.#options
     this.#digests = undefined
     const password = createId(host.random)
     const all = [
       ...options,
+      ...(part?.filters ?? []).map(rule => `--filter=${rule}`),
       ...(facts.holeBytes > COMPRESS_ABOVE_HOLE_BYTES ? ['--compress', '--compress-level=1'] : []),
     ]
     const connection = await source.rsync(volumeId, password)

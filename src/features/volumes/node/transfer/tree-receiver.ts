@@ -8,7 +8,7 @@ import { humanSize } from '../../../../base/human-size.ts'
 import type { TreeStore } from '../tree-store.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { FreezeExpiredError, transferFailedError, type TransferSource, type VolumeStats } from './source.ts'
-import { TreePuller } from './tree-puller.ts'
+import { TreePuller, type VolumePart } from './tree-puller.ts'
 
 /** Sync passes repeat until a pass is this short, or stops getting shorter. The final pass will take about as long. */
 const CAUGHT_UP_PASS_MS = 2_000
@@ -19,7 +19,10 @@ export interface TreeReceiverOptions {
   readonly trees: TreeStore
   readonly source: TransferSource
   readonly volumes: readonly Volume[]
+  /** By volume id. A volume without one is copied as a whole. */
+  readonly parts?: ReadonlyMap<string, VolumePart>
   readonly treeId: string
+  readonly onBytes?: (count: number) => void
   readonly signal: AbortSignal
 }
 
@@ -109,12 +112,17 @@ export class TreeReceiver {
   }
 
   async #open(): Promise<void> {
-    const { host, trees, source, volumes, treeId, signal } = this.#options
+    const { host, trees, source, volumes, parts, treeId, signal } = this.#options
+    const onBytes = (count: number): void => {
+      this.#pass.bytes += count
+      this.#options.onBytes?.(count)
+    }
     let neededBytes = 0
     for (const volume of volumes) {
       const facts = this.#facts[volume.id]
       if (facts === undefined) throw transferFailedError('the source does not have all volumes of the transfer')
-      const copy = volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
+      const part = parts?.get(volume.id)
+      const copy = part ? undefined : volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
       const metadata = copy === undefined ? undefined : await trees.metadataOf(volume.id, copy.treeId)
       // A copy from another epoch was timed by another node's ctimes, so in that case all files are compared.
       const sinceMs = metadata?.source?.epoch === dataEpoch(volume) ? metadata.source.sinceMs : 0
@@ -123,8 +131,9 @@ export class TreeReceiver {
       const spareSinceMs = sinceMs > 0 ? await trees.takeSpare(volume.id, dataEpoch(volume), treeId) : undefined
       const basis = copy && metadata && { folder: trees.dataOf(volume.id, copy.treeId), sinceMs, spareSinceMs }
       const into = await trees.open(volume.id, treeId)
-      const onBytes = (count: number): void => void (this.#pass.bytes += count)
-      this.#pullers.push(new TreePuller({ host, source, volumeId: volume.id, facts, into, basis, onBytes, signal }))
+      this.#pullers.push(
+        new TreePuller({ host, source, volumeId: volume.id, facts, part, into, basis, onBytes, signal }),
+      )
     }
     const { bfree, bsize } = await statfs(host.volumesFolder)
     if (bfree * bsize < neededBytes)
@@ -145,7 +154,7 @@ export class TreeReceiver {
     const { clock, kernel, volumesFolder } = this.#options.host
     this.#beginPass()
     for (const puller of this.#pullers) await pull(puller)
-    await kernel.mounts.sync(volumesFolder)
+    await (this.#options.source.flush?.() ?? kernel.mounts.sync(volumesFolder))
     return clock.monotonicMs() - this.#pass.startedAtMs
   }
 
