@@ -22,6 +22,7 @@ const CLUSTER_FIELDS = [
   'managersLostAtMs',
   'managerCapability',
   'incarnations',
+  'importedAtMs',
   'beganClosed',
 ] as const
 

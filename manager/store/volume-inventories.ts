@@ -16,6 +16,8 @@ export interface VolumeInventories {
   setAsideFrom(name: string): readonly SetAside[]
   /** The node's local volumes with files that are neither sticky nor set aside. */
   unmarkedOn(nodeId: string): readonly string[]
+  /** The nodes that hold data of the volume with this id, each with the epoch of that data. */
+  dataOf(volumeId: string): readonly { readonly nodeId: string; readonly epoch: number }[]
   /** Whether some node has a volume of this name with a driver or driver options. */
   hasCustomDriver(name: string): boolean
   /** Calls back after each report, until the result is disposed. */
@@ -29,6 +31,7 @@ export const NO_INVENTORIES: VolumeInventories = {
   isEmpty: () => false,
   setAsideFrom: () => [],
   unmarkedOn: () => [],
+  dataOf: () => [],
   hasCustomDriver: () => false,
   watch: () => ({ [Symbol.dispose]: () => {} }),
 }

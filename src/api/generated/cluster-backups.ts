@@ -122,6 +122,10 @@ export interface BackupRun {
   readonly restored: readonly string[]
   /** not stored */
   readonly progress: string
+  /** of a restore's plan, which a new leader carries on with */
+  readonly choice: string
+  /** by volume id: the epoch that a restore has replaced */
+  readonly epochs: Readonly<Record<string, number>>
   readonly isCancelled: boolean
 }
 

@@ -971,9 +971,9 @@ export interface VolumeBackups {
   readonly kept?: KeptSnapshots
 }
 
-/** Snapshots in a volume's own repository that backups of the cluster refer to, each with the time since when. */
+/** Snapshots in a volume's own repository that backups of the cluster refer to. Its retention leaves them alone. */
 export interface KeptSnapshots {
-  readonly sinceMs: Readonly<Record<string, number>>
+  readonly ids: readonly string[]
 }
 
 /** A volume of a CSI plugin. */
@@ -1090,6 +1090,8 @@ export interface Cluster {
   readonly incarnations: readonly number[]
   /** its ports are closed to other hosts unless a label says otherwise */
   readonly beganClosed?: boolean
+  /** when a restore of a backup of another cluster brought back its credentials */
+  readonly importedAtMs?: number
 }
 
 /** An object of a feature, which managers keep without reading its payload. id: "TYPE/NAME". */

@@ -3092,6 +3092,15 @@ export const SCHEMA = {
          "type": "string",
          "id": 9
         },
+        "choice": {
+         "type": "string",
+         "id": 10
+        },
+        "epochs": {
+         "keyType": "string",
+         "type": "uint64",
+         "id": 11
+        },
         "isCancelled": {
          "type": "bool",
          "id": 15
@@ -10598,9 +10607,9 @@ export const SCHEMA = {
       },
       "KeptSnapshots": {
        "fields": {
-        "sinceMs": {
-         "keyType": "string",
-         "type": "int64",
+        "ids": {
+         "rule": "repeated",
+         "type": "string",
          "id": 1
         }
        }
@@ -10825,6 +10834,11 @@ export const SCHEMA = {
          "oneof": [
           "beganClosed"
          ]
+        },
+        "_importedAtMs": {
+         "oneof": [
+          "importedAtMs"
+         ]
         }
        },
        "fields": {
@@ -10910,6 +10924,13 @@ export const SCHEMA = {
         "beganClosed": {
          "type": "bool",
          "id": 70,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "importedAtMs": {
+         "type": "int64",
+         "id": 132,
          "options": {
           "proto3_optional": true
          }

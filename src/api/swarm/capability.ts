@@ -35,7 +35,15 @@ const CAPABILITIES = [
   {
     number: 10,
     version: '0.5.0',
-    adds: ['port-surveys', 'address-surveys', 'repeated-pulls', 'served-ports', 'sent-folders', 'service-groups'],
+    adds: [
+      'port-surveys',
+      'address-surveys',
+      'repeated-pulls',
+      'served-ports',
+      'sent-folders',
+      'service-groups',
+      'restore-plans',
+    ],
   },
 ] as const
 

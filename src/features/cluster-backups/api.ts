@@ -7,7 +7,9 @@ import type {
   BackupOverview,
   BackupRun,
   DataService,
+  RestorePlan,
   StackProtection,
+  VolumeData,
 } from '../../api/generated/cluster-backups.ts'
 import { CLUSTER_BACKUPS_RPC } from '../../api/generated/methods.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
@@ -32,7 +34,9 @@ import {
   type BackupRunJson,
   type DataServiceJson,
   type EnableBackupsJson,
+  type RestorePlanJson,
   type StackProtectionJson,
+  type VolumeDataJson,
 } from './model.ts'
 
 /** Longer than restic may take to give up on a repository that does not answer. */
@@ -266,8 +270,49 @@ function entryJson({ id, atMs, series, reason, isWhole, stacks, bytes, failures 
   }
 }
 
-function linesJson({ lines, backupId, replacesData }: BackupLines): BackupLinesJson {
-  return { Lines: lines, Backup: backupId, ReplacesData: replacesData }
+function linesJson({ lines, backupId, replacesData, plan }: BackupLines): BackupLinesJson {
+  return { Lines: lines, Backup: backupId, ReplacesData: replacesData, Plan: plan && planJson(plan) }
+}
+
+function planJson({ backupId, atMs, choice, stacks, volumes, services, notes }: RestorePlan): RestorePlanJson {
+  return {
+    Backup: backupId,
+    Time: isoTime(atMs),
+    Choice: choice,
+    Stacks: stacks.map(stack => ({
+      Name: stack.name,
+      Backup: stack.backupId,
+      Time: isoTime(stack.atMs),
+      Notes: stack.notes,
+      Obstacle: stack.obstacle,
+    })),
+    Volumes: volumes.map(volume => ({
+      Stack: volume.stack,
+      Name: volume.name,
+      Step: volume.step,
+      Snapshot: volume.snapshot,
+      Data: volume.data && dataJson(volume.data),
+      Size: volume.bytes,
+      Node: volume.hostname,
+      Newer: volume.newer.map(dataJson),
+      Reason: volume.reason,
+    })),
+    Services: services.map(service => ({
+      Stack: service.stack,
+      Name: service.name,
+      Step: service.step,
+      Image: service.image,
+      ImageSource: service.imageSource,
+      Nodes: service.hostnames,
+      Unplaced: service.unplaced,
+      Notes: service.notes,
+    })),
+    Notes: notes,
+  }
+}
+
+function dataJson({ place, id, atMs, hostname }: VolumeData): VolumeDataJson {
+  return { Place: place, ID: id, Time: isoTime(atMs), Node: hostname }
 }
 
 function isoTime(ms: number): string {

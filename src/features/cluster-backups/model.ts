@@ -58,8 +58,82 @@ export interface BackupOrderJson {
 
 export interface BackupLinesJson {
   readonly Lines: readonly string[]
+  /** As the `Backup` of a restore, it carries out the plan: the backup's ID if that says all, and else `Plan.Choice`. */
   readonly Backup: string
   readonly ReplacesData: boolean
+  /** Only of a restore's plan, and absent under a leader of version 0.4.0. */
+  readonly Plan?: RestorePlanJson
+}
+
+export type RestoreStepJson = 'restore' | 'keep' | 'wait' | 'remove'
+
+/** Data of a volume: in a backup of the cluster or of the volume alone, in use on a node, or set aside there. */
+export interface VolumeDataJson {
+  readonly Place: 'backup' | 'snapshot' | 'node' | 'aside'
+  readonly ID: string
+  readonly Time: string
+  readonly Node: string
+}
+
+export interface PlannedVolumeJson {
+  readonly Stack: string
+  readonly Name: string
+  readonly Step: RestoreStepJson
+  readonly Snapshot: string
+  /** What it holds afterwards; absent if it has nothing. */
+  readonly Data?: VolumeDataJson
+  readonly Size: number
+  readonly Node: string
+  /** What the restore passes over or replaces. */
+  readonly Newer: readonly VolumeDataJson[]
+  readonly Reason: string
+}
+
+export interface PlannedServiceJson {
+  readonly Stack: string
+  readonly Name: string
+  readonly Step: RestoreStepJson
+  readonly Image: string
+  readonly ImageSource: 'pull' | 'present' | 'saved' | 'missing' | 'unneeded'
+  readonly Nodes: readonly string[]
+  /** Why some of its tasks have no place. */
+  readonly Unplaced: string
+  readonly Notes: readonly string[]
+}
+
+export interface PlannedStackJson {
+  readonly Name: string
+  readonly Backup: string
+  readonly Time: string
+  readonly Notes: readonly string[]
+  /** Why it cannot be restored now. */
+  readonly Obstacle: string
+}
+
+export interface RestorePlanJson {
+  readonly Backup: string
+  readonly Time: string
+  /** As the `Backup` of a restore, it carries out exactly this plan. */
+  readonly Choice: string
+  readonly Stacks: readonly PlannedStackJson[]
+  readonly Volumes: readonly PlannedVolumeJson[]
+  readonly Services: readonly PlannedServiceJson[]
+  readonly Notes: readonly string[]
+}
+
+export const IMAGE_SOURCE_TEXTS: Readonly<Record<PlannedServiceJson['ImageSource'], string>> = {
+  pull: 'to be pulled',
+  present: 'on its nodes',
+  saved: 'in the backup',
+  missing: 'missing from the backup',
+  unneeded: '',
+}
+
+/** @param when the data's time, as the reader is to see it */
+export function dataText({ Place, ID, Node }: Omit<VolumeDataJson, 'Time'>, when: string): string {
+  if (Place === 'node') return `the present data on ${Node}`
+  if (Place === 'aside') return `the data that was set aside as ${ID} on ${Node}`
+  return `${Place === 'backup' ? 'backup' : "the volume's own backup"} ${shortId(ID)} of ${when}`
 }
 
 export interface BackupRunJson {

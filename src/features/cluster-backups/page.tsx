@@ -4,10 +4,20 @@ import type { Answers } from '../../api/engine/answers.ts'
 import { counted, dayAndTime, duration, sentence, size } from '../../dashboard/model/format.ts'
 import { useDashboard, usePoll } from '../../dashboard/page/dashboard.ts'
 import { Dialog } from '../../dashboard/page/dialog.tsx'
-import { Button, Facts, Panel, FetchError, When } from '../../dashboard/page/components.tsx'
+import { Button, Facts, Panel, FetchError, Table, When } from '../../dashboard/page/components.tsx'
 import { Prose } from '../../dashboard/page/trouble-list.tsx'
 import { request } from '../../dashboard/page/session.ts'
-import { BACKUPS_PATH, shortId, type BackupEntryJson, type BackupOrderJson, type StackProtectionJson } from './model.ts'
+import {
+  BACKUPS_PATH,
+  dataText,
+  IMAGE_SOURCE_TEXTS,
+  shortId,
+  type BackupEntryJson,
+  type BackupOrderJson,
+  type RestorePlanJson,
+  type StackProtectionJson,
+  type VolumeDataJson,
+} from './model.ts'
 
 const POLL_MS = 3_000
 const RUN_POLL_MS = 1_000
@@ -126,27 +136,28 @@ function RestoreDialog({ stack, onRestore }: OfStack & { readonly onRestore: (id
   const { nowMs } = useDashboard()
   const found = useRepository('search', {})
   const entries = found.value?.filter(({ Stacks }) => Stacks.includes(stack)).toReversed()
-  const [chosen, choose] = useState<string>()
-  // As on the command line, the default is no backup that has only saved what a restore replaced.
-  const id = chosen ?? (entries?.find(({ Reason }) => Reason !== 'restore') ?? entries?.[0])?.ID
-  const plan = useRepository('plan', id === undefined ? undefined : { Stack: stack, Backup: id })
+  const [id, choose] = useState('')
+  const plan = useRepository('plan', entries?.length ? { Stack: stack, Backup: id } : undefined)
   const error = found.error ?? plan.error
   const submit = async (): Promise<void> => {
     if (plan.value === undefined) throw new Error('Nothing is restored before its plan is shown.')
-    await onRestore(plan.value.Backup)
+    await onRestore(plan.value.Plan?.Choice ?? plan.value.Backup)
   }
   return (
     <Dialog title={`Restore ${stack}?`} action="Restore" onSubmit={submit}>
       <label class="field">
         <span>Backup</span>
         <select value={id} onChange={event => choose(event.currentTarget.value)}>
+          <option value="">The newest data of each volume</option>
           {entries?.map(entry => (
             <option value={entry.ID}>{entryText(entry, nowMs)}</option>
           ))}
         </select>
       </label>
       <div role="status">
-        {plan.value ? (
+        {plan.value?.Plan ? (
+          <PlanTables plan={plan.value.Plan} />
+        ) : plan.value ? (
           <pre class="text">{plan.value.Lines.join('\n')}</pre>
         ) : error === undefined ? (
           <p class="dim">
@@ -162,6 +173,51 @@ function RestoreDialog({ stack, onRestore }: OfStack & { readonly onRestore: (id
         </p>
       )}
     </Dialog>
+  )
+}
+
+function PlanTables({ plan }: { readonly plan: RestorePlanJson }): VNode {
+  const { nowMs } = useDashboard()
+  const when = (time: string): string => `${dayAndTime(Date.parse(time))} (${duration(nowMs - Date.parse(time))} ago)`
+  const textOf = (data: VolumeDataJson): string => dataText(data, data.Time && when(data.Time))
+  return (
+    <div class="backups restore-plan">
+      {plan.Stacks.map(({ Backup, Time, Obstacle }) => (
+        <>
+          <p>
+            Backup {shortId(Backup)} of {when(Time)}
+          </p>
+          {Obstacle && <p class="failure">{sentence(Obstacle)}</p>}
+        </>
+      ))}
+      {plan.Volumes.length > 0 && (
+        <Table label="Volumes" columns={['Volume', 'Step', 'Data', 'Node', 'Newer data']} isStacked>
+          {plan.Volumes.map(({ Name, Step, Data, Node, Newer, Reason }) => (
+            <tr>
+              <td>{Name}</td>
+              <td>{Step}</td>
+              <td>{[Data && textOf(Data), Reason].filter(Boolean).join('; ')}</td>
+              <td>{Node}</td>
+              <td class="warning">{Newer.map(textOf).join('; ')}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      <Table label="Services" columns={['Service', 'Step', 'Image', 'Nodes', 'Notes']} isStacked>
+        {plan.Services.map(({ Name, Step, ImageSource, Nodes, Unplaced, Notes }) => (
+          <tr>
+            <td>{Name}</td>
+            <td>{Step}</td>
+            <td>{IMAGE_SOURCE_TEXTS[ImageSource]}</td>
+            <td>{Nodes.join(', ')}</td>
+            <td class="warning">{[Unplaced, ...Notes].filter(Boolean).join('; ')}</td>
+          </tr>
+        ))}
+      </Table>
+      {[...plan.Notes, ...plan.Stacks.flatMap(({ Notes }) => Notes)].map(note => (
+        <p class="warning">{sentence(note)}</p>
+      ))}
+    </div>
   )
 }
 

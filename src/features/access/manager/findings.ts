@@ -34,13 +34,22 @@ export function expiringTokens({ view, nowMs }: DetectionContext): readonly Find
 /** A backup cannot know what was revoked after it, so a restore asks for a review of the credentials that it brings. */
 export function restoredCredentials({ view, nowMs }: DetectionContext): readonly Finding[] {
   const incarnation = view.cluster()?.incarnations.at(-1)
-  if (incarnation === undefined || nowMs > incarnationMs(incarnation) + EVENT_RETENTION_MS) return []
-  const sinceMs = incarnationMs(incarnation)
+  const sinceMs = Math.max(
+    incarnation === undefined ? 0 : incarnationMs(incarnation),
+    view.cluster()?.importedAtMs ?? 0,
+  )
+  if (sinceMs === 0 || nowMs > sinceMs + EVENT_RETENTION_MS) return []
   const tokens = TOKEN.list(view).filter(({ value }) => value.createdAtMs < sinceMs && value.expiresAtMs > nowMs)
   if (tokens.length + TRUST.list(view).length === 0) return []
   return [
     {
-      ...{ kind: 'restore-incomplete', key: `credentials@${incarnation}`, sinceMs, holdMs: 0, isEvent: true },
+      ...{
+        kind: 'restore-incomplete',
+        key: `credentials@${incarnation ?? sinceMs}`,
+        sinceMs,
+        holdMs: 0,
+        isEvent: true,
+      },
       subject: { type: 'cluster', id: view.cluster()?.id ?? '', name: '' },
       title: 'The restore may have brought revoked credentials back',
       cause: 'All tokens, invitations and trusts of the backup are valid.',

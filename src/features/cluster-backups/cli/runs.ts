@@ -46,7 +46,7 @@ export const BACKUP_RESTORE = command({
   ],
   words: [0, 1],
   flags: {
-    backup: text('ID of the backup (default: the newest)'),
+    backup: text('ID of the backup (default: the newest data of each stack and volume)'),
     cancel: toggle('End running restores instead; a stack that has switched stays restored'),
     'dry-run': toggle('Only show what would be restored'),
     stack: text('Restore only this stack, also a removed one'),
@@ -62,15 +62,17 @@ export const BACKUP_RESTORE = command({
     const Settings = file === undefined ? undefined : await readSettingsFile(context, file)
     if (Settings !== undefined) parseBackupSettings(Settings)
     const order: BackupOrderJson = { Stack: flags.stack, Backup: flags.backup, Trial: flags.trial, Settings }
-    const { Lines, Backup, ReplacesData } = await context.api().post(`${BACKUPS_PATH}/plan`, order)
+    const { Lines, Backup, ReplacesData, Plan } = await context.api().post(`${BACKUPS_PATH}/plan`, order)
     print(context, Lines.map(printableLine).join('\n'))
     if (flags['dry-run']) return
+    const obstacle = flags.stack ? Plan?.Stacks[0]?.Obstacle : undefined
+    if (obstacle) throw runFailed(`${obstacle} (nothing was replaced)`)
     if (
       ReplacesData &&
       !flags.yes &&
       !(await confirm(context, 'Replace the present services and data? The data is set aside for a week.'))
     )
       throw runFailed('nothing was restored; --yes replaces services and data without asking')
-    await followRun(context, 'restore', { ...order, Backup })
+    await followRun(context, 'restore', { ...order, Backup: Plan?.Choice ?? Backup })
   },
 })

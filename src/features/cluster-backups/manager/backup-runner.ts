@@ -53,13 +53,14 @@ export class BackupRunner implements LeaderService {
   #lock = new AbortController()
   #isRetentionDue = false
 
-  constructor({ store, clock, random, nodeId, logger }: FeatureParts, link: RepositoryLink) {
+  constructor({ store, clock, random, nodeId, logger, inventories }: FeatureParts, link: RepositoryLink) {
     this.#host = {
       store,
       clock,
       random,
       nodeId,
       logger,
+      inventories,
       link,
       lockRepository: id => this.#lockRepository(id),
       deferRetention: () => (this.#isRetentionDue = true),

@@ -10,7 +10,7 @@ import {
   type Rpc,
 } from '../../../../manager/feature/rpc.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { nameOf, stackObjects } from '../../../../manager/store/stack-objects.ts'
+import { nameOf } from '../../../../manager/store/stack-objects.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupOrder, BackupOverview, BackupRun } from '../../../api/generated/cluster-backups.ts'
@@ -33,6 +33,7 @@ import {
   servicesByStack,
   standaloneVolumes,
 } from './coverage.ts'
+import { describePlan, replacesData } from './describe-plan.ts'
 import {
   clusterBackupFindings,
   overdueVolumes,
@@ -55,7 +56,8 @@ import {
   updatePlan,
 } from './records.ts'
 import { ownAccess, RepositoryLink, stateKeyIn } from './repository-link.ts'
-import { earlierRestores, planRestore } from './restore-plan.ts'
+import { runningRestore } from './restore-choice.ts'
+import { planRestore, type PlanningHost } from './restore-plan.ts'
 import { enableBackups, requireManagers } from './schedule.ts'
 
 interface BackupWork extends FeatureWork {
@@ -142,26 +144,34 @@ function planRpcs(
   ]
 }
 
-function runRpcs({ store, clock, random }: FeatureParts, link: RepositoryLink, work: () => BackupWork): readonly Rpc[] {
+function runRpcs(
+  { store, clock, random, inventories }: FeatureParts,
+  link: RepositoryLink,
+  work: () => BackupWork,
+): readonly Rpc[] {
   const { start, getRun, cancel, findLeftovers, watchCalls, answer } = CLUSTER_BACKUPS_RPC
   return [
     slowRpc(CLUSTER_BACKUPS_RPC.planRestore, async (order, signal) => {
-      const { backup, copies, lines } = await planRestore(
-        () => store.view(),
-        link.open(store.view(), order.settings, signal),
-        order,
-      )
-      const view = store.view()
-      const done = order.stack === '' ? earlierRestores(view, order).flatMap(({ restored }) => restored) : []
-      const hasData = copies.some(
-        ({ name, volumes }) =>
-          !done.includes(name) &&
-          volumes.some(({ source }) => view.volumesNamed(source).some(volume => volume.hasData)),
-      )
+      const host: PlanningHost = {
+        get view() {
+          return store.view()
+        },
+        nowMs: clock.nowMs(),
+        inventories: inventories?.() ?? NO_INVENTORIES,
+        repository: file => link.open(store.view(), file, signal),
+        rehearse: change => store.rehearse(change),
+        createId: () => createId(random),
+      }
+      const running = runningRestore(store.view(), order)
+      const { plan, isExact } = await planRestore(host, order, running)
+      // An equal order follows the running restore, instead of starting another.
+      const choice = running?.order?.backupId ?? plan.choice
       return {
-        lines,
-        backupId: backup.entry.id,
-        replacesData: hasData || stackObjects(view, order.stack).services.length > 0,
+        lines: describePlan(plan),
+        // Clients of version 0.4.0 order the restore with this field.
+        backupId: isExact && running === undefined ? plan.backupId : choice,
+        replacesData: running === undefined && replacesData(store.view(), order, plan),
+        plan: { ...plan, choice },
       }
     }),
     unaryRpc(start, MANAGER_WRITE, async (order, { signal }) => {

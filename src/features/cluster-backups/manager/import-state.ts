@@ -59,7 +59,9 @@ export function importHistory(tx: StoreTx, saved: StoreView, name: string, nodes
 }
 
 /** Imports tokens, alert channels, followed stacks and the like. They come last, since they act by themselves. */
-export function importResources(tx: StoreTx, saved: StoreView, isTrial: boolean): void {
+export function importResources(tx: StoreTx, saved: StoreView, isTrial: boolean, nowMs: number): void {
+  const cluster = tx.cluster()
+  if (cluster !== undefined) tx.update('cluster', { ...cluster, importedAtMs: nowMs })
   for (const resource of saved.list('resource'))
     if (isTrial ? isKeptInTrial(resource) : !DROPPED_TYPES.test(resource.type)) importObject(tx, 'resource', resource)
 }

@@ -1,6 +1,6 @@
 /** Writes the store into a manifest, and reads it back. */
 import { heldJob } from '../../../../manager/stack/restored-jobs.ts'
-import { isMigration, whenCompleted } from '../../../../manager/start-order/condition.ts'
+import { hasGivenUp, isMigration, whenCompleted } from '../../../../manager/start-order/condition.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { rolloutOf } from '../../../../manager/store/rollout.ts'
@@ -11,7 +11,7 @@ import type { BackupEntry, BackupManifest, BackupOrder, SavedVolume } from '../.
 import type { Service, StoreObject, Task } from '../../../api/generated/objects.ts'
 import { haveSameTasks, withLastGoodSpec } from '../../../api/swarm/last-good.ts'
 import { isComposeService } from '../../../api/swarm/stack.ts'
-import { stateOf } from '../../../api/swarm/task-state.ts'
+import { isJobMode, isTaskDesired, serviceMode, stateOf } from '../../../api/swarm/task-state.ts'
 import { shortId } from '../model.ts'
 import { backupError, seriesOf } from './records.ts'
 import type { BackupRepository } from './repository-link.ts'
@@ -58,12 +58,46 @@ function withFinishedTasks(view: StoreView, service: Service): readonly StoreObj
       .filter(task => stateOf(task) === 'complete' && task.jobIteration === jobStatus?.iteration)
     const isCurrent = (task: Task): boolean =>
       haveSameTasks(spec && { ...spec, task: task.spec }, spec) || task.specVersion === service.specVersion
-    const bySlot = new Map(done.filter(isCurrent).map(task => [task.slot || task.nodeId, task]))
+    const bySlot = new Map(done.filter(isCurrent).map(task => [placeOf(service, task), task]))
     if (bySlot.size > 0) return [{ service }, ...[...bySlot.values()].map(task => ({ task }))]
   }
-  if (rolloutOf(service).state !== 'failed') return [{ service }]
   const isHeld = spec?.replicated !== undefined && isComposeService(spec.annotations) && isMigration(view, service)
+  if (
+    !isHeld &&
+    isSingleRun(service) &&
+    hasGivenUp(service, view) &&
+    !view.tasksOfService(service.id).some(isRestarted)
+  )
+    return withFailedTasks(view, service)
+  if (rolloutOf(service).state !== 'failed') return [{ service }]
   return [{ service: isHeld ? { ...service, spec: heldJob(spec) } : (withLastGoodSpec(service) ?? service) }]
+}
+
+function placeOf(service: Service, { nodeId, slot }: Task): string | number {
+  return serviceMode(service).startsWith('global') ? nodeId : slot
+}
+
+/** A server that has given up is to start again. A job has had its effects, and a scheduled one has further runs. */
+function isSingleRun(service: Service): boolean {
+  return service.schedule === undefined && isJobMode(serviceMode(service))
+}
+
+/** A failed task stays desired until its successor is due. */
+function isRestarted(task: Task): boolean {
+  return isTaskDesired(task) && stateOf(task) !== 'complete'
+}
+
+/** A job that has failed does not run again. If it returns to a version that had completed, it counts as complete. */
+function withFailedTasks(view: StoreView, service: Service): readonly StoreObject[] {
+  const good = withLastGoodSpec(service)
+  const ended = view.tasksOfService(service.id).filter(task => task.jobIteration === service.jobStatus?.iteration)
+  const last = ended.toSorted((a, b) => (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0))
+  const tasks = [...new Map(last.map(task => [placeOf(service, task), task])).values()].map((task): Task =>
+    good === undefined
+      ? task
+      : { ...task, desiredState: 'complete', status: task.status && { ...task.status, state: 'complete', err: '' } },
+  )
+  return [{ service: good ?? service }, ...tasks.map(task => ({ task }))]
 }
 
 /** @throws ShoalError `cluster-backup-failed` */

@@ -1,5 +1,5 @@
 /** Removes this cluster's expired backups. */
-import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupEntry } from '../../../api/generated/cluster-backups.ts'
 import { groupBy } from '../../../base/group-by.ts'
@@ -35,11 +35,25 @@ async function removeExpired(run: RunContext, repository: BackupRepository): Pro
   // The next backup falls back on these snapshots for a volume that fails.
   const snapshots = run.view.list('volume').flatMap(({ backups }) => backups?.last?.id ?? [])
   const entry = make('BackupEntry', { series, snapshots })
+  const kept = run.view.list('volume').flatMap(({ backups }) => backups?.kept?.ids ?? [])
   const answer = await repository.ask('expire', { entry, keep })
   if (answer.warnings.length > 0) throw backupError(`the list of backups is incomplete: ${answer.warnings.join('; ')}`)
   const own = answer.entries.filter(each => each.series === series)
   const ids = expiredIds(run.view, own, answer.ids, run.nowMs)
   if (ids.length > 0) await repository.ask('forget', { entry, ids })
+  const used = new Set(answer.entries.flatMap(each => (ids.includes(each.id) ? [] : each.snapshots)))
+  const unused = kept.filter(id => !used.has(id))
+  if (unused.length > 0) await run.update(tx => releaseSnapshots(tx, unused))
+}
+
+/** Leaves snapshots in volumes' own repositories to the retention there. */
+function releaseSnapshots(tx: StoreTx, unused: readonly string[]): void {
+  for (const volume of tx.list('volume')) {
+    const { backups } = volume
+    const ids = backups?.kept?.ids.filter(id => !unused.includes(id))
+    if (backups !== undefined && ids !== undefined && ids.length !== backups.kept?.ids.length)
+      tx.update('volume', { ...volume, backups: { ...backups, kept: { ids } } })
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { FeatureParts } from '../../../../manager/feature/feature.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { NO_INVENTORIES, type VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupOrder, BackupRun } from '../../../api/generated/cluster-backups.ts'
 import { createLatch } from '../../../base/async/latch.ts'
@@ -17,7 +18,10 @@ export const LINE_LENGTH_MAX = 1_000
 const OWNER_LENGTH = 10
 
 /** What a run needs of the runner. */
-export interface RunHost extends Pick<FeatureParts, 'store' | 'clock' | 'random' | 'nodeId' | 'logger'> {
+export interface RunHost extends Pick<
+  FeatureParts,
+  'store' | 'clock' | 'random' | 'nodeId' | 'logger' | 'inventories'
+> {
   readonly link: RepositoryLink
   /** @returns a signal that aborts before another run starts; undefined if one is at work */
   lockRepository(runId: string): AbortSignal | undefined
@@ -53,6 +57,10 @@ export class RunContext {
 
   get managerId(): string {
     return this.#deps.nodeId
+  }
+
+  get inventories(): VolumeInventories {
+    return this.#deps.inventories?.() ?? NO_INVENTORIES
   }
 
   get stored(): BackupRun {
@@ -124,6 +132,11 @@ export class RunContext {
       let at = 0
       return change(tx, () => (ids[at++] ??= this.createId()))
     }, this.#signal)
+  }
+
+  /** Runs a transaction, and discards it. */
+  rehearse<T>(change: (tx: StoreTx) => T): T {
+    return this.#deps.store.rehearse(change)
   }
 
   /** Changes the run's record. */

@@ -36,14 +36,32 @@ export async function saveVolumes(run: RunContext, volumes: readonly CoveredVolu
       const [first] = members
       if (first === undefined) continue
       const hasOwnSchedule =
-        run.order.reason === 'scheduled' && group.every(({ backups }) => backups?.schedule && backups.last)
+        run.order.reason === 'scheduled' && group.every(({ id }) => hasScheduledBackup(run.view.get('volume', id)))
       const attempt = (): Promise<string> => run.attempt(() => runJob(run, group, first))
       const startMs = run.nowMs
       let error = hasOwnSchedule ? '' : await attempt()
       if (error !== '' && run.nowMs - startMs < RETRIED_WITHIN_MS) error = await attempt()
-      saved.push(...members.map(member => lastSaved(run.view, member, error)))
+      const results = members.map(member => lastSaved(run.view, member, error))
+      if (first.secret !== '') await run.update(tx => keepSnapshots(tx, results))
+      saved.push(...results)
     }
   return saved
+}
+
+/** A running job may remove the last backup, and one from before a restore has other data. */
+function hasScheduledBackup(volume: Volume | undefined): boolean {
+  const { schedule = '', last, job } = volume?.backups ?? {}
+  return schedule !== '' && job === undefined && last !== undefined && last.atMs >= (volume?.epochAtMs ?? 0)
+}
+
+/** Exempts snapshots from the retention of their volumes' own repository, until the cluster's retention lets go. */
+function keepSnapshots(tx: StoreTx, saved: readonly SavedVolume[]): void {
+  for (const { id, snapshot } of saved) {
+    const volume = tx.get('volume', id)
+    const ids = volume?.backups?.kept?.ids ?? []
+    if (volume?.backups !== undefined && snapshot !== '' && !ids.includes(snapshot))
+      tx.update('volume', { ...volume, backups: { ...volume.backups, kept: { ids: [...ids, snapshot] } } })
+  }
 }
 
 async function runJob(run: RunContext, group: VolumeGroup, { stack, secret }: CoveredVolume): Promise<void> {

@@ -34,6 +34,8 @@ export interface VolumeCopyOrder {
   readonly record: Volume
   /** Those of its mount, by which `compose down -v` finds it. */
   readonly labels: Readonly<Record<string, string>>
+  /** A volume on its node, whose data it takes instead of a snapshot. */
+  readonly setAside?: string | undefined
 }
 
 export interface StackCopy {

@@ -43,16 +43,11 @@ export function placeVolumes(
   nextId: () => string,
 ): readonly VolumeTarget[] {
   const targets: VolumeTarget[] = []
-  for (const order of copy.volumes.toSorted((a, b) => compareClaims(a.record, b.record))) {
+  const found = presentVolumes(tx, copy)
+  for (const order of byClaim(copy)) {
     const { record } = order
     const name = volumeName(record)
-    const named = tx.volumesNamed(name)
-    const untaken = named.filter(volume => !targets.some(({ id }) => id === volume.id))
-    const present =
-      untaken.find(({ id }) => id === record.id) ??
-      untaken.find(volume =>
-        isPrimary(record) ? isPrimary(volume) : volume.users.some(a => record.users.some(b => isSameUser(a, b))),
-      )
+    const present = found.get(order)
     const home = tx.get('node', present?.nodeId ?? '')
     if (home !== undefined && isNodeAway(home))
       throw backupError(
@@ -78,6 +73,26 @@ export function placeVolumes(
   return targets
 }
 
+/** The records that the cluster has now for a copy's volumes. */
+export function presentVolumes(view: StoreView, copy: StackCopy): ReadonlyMap<VolumeCopyOrder, Volume> {
+  const found = new Map<VolumeCopyOrder, Volume>()
+  for (const order of byClaim(copy)) {
+    const { record } = order
+    const untaken = view.volumesNamed(volumeName(record)).filter(volume => ![...found.values()].includes(volume))
+    const alike = isPrimary(record) ? untaken.filter(isPrimary) : untaken
+    const present =
+      untaken.find(({ id }) => id === record.id) ??
+      alike.find(({ users }) => users.some(a => record.users.some(b => isSameUser(a, b)))) ??
+      (isPrimary(record) ? alike[0] : undefined)
+    if (present !== undefined) found.set(order, present)
+  }
+  return found
+}
+
+function byClaim({ volumes }: StackCopy): readonly VolumeCopyOrder[] {
+  return volumes.toSorted((a, b) => compareClaims(a.record, b.record))
+}
+
 /** Prefers the node of the service's other volumes, then one that its constraints allow. */
 function chooseNode(view: StoreView, copy: StackCopy, record: Volume, nodes: NodeMap): Node | undefined {
   const taken = view.volumesNamed(volumeName(record)).map(({ nodeId }) => nodeId)
@@ -99,10 +114,13 @@ export async function stageVolumes(
   backup: OpenBackup,
   targets: readonly VolumeTarget[],
 ): Promise<void> {
-  const unsaved = targets.find(({ saved }) => saved.snapshot === '')
+  const unsaved = targets.find(({ saved, setAside }) => saved.snapshot === '' && setAside === undefined)
   if (unsaved !== undefined) throw backupError(`the backup lacks volume ${unsaved.source}: ${unsaved.saved.error}`)
   await run.update((tx, nextId) => {
-    for (const group of groupBy(targets, ({ saved, nodeId }) => `${nodeId} ${saved.snapshot}`).values())
+    for (const group of groupBy(
+      targets,
+      ({ saved, nodeId, setAside }) => `${nodeId} ${setAside ?? saved.snapshot}`,
+    ).values())
       beginDownload(tx, run, backup, group, nextId)
   })
   await run.until(view => targets.every(target => heldMoveOf(view, target).restore?.isStaged))
@@ -117,14 +135,12 @@ function beginDownload(
 ): void {
   const [first] = group
   if (first === undefined) return
-  const { saved, nodeId } = first
+  const { saved, nodeId, setAside } = first
   const held = tx.get('volume', first.id)?.move?.restore
   // An earlier leader has begun it.
   if (held?.isHeld === true && held.backupId === saved.snapshot) return
   const id = run.ownId(nextId())
-  const own = tx.findByName('secret', saved.secret) ?? backup.saved.findByName('secret', saved.secret)
-  const settings =
-    saved.secret === '' ? backup.repository.settings : decodeSettings(own?.spec?.data ?? new Uint8Array())
+  const settings = saved.secret === '' ? backup.repository.settings : ownSettings(tx, backup, saved.secret)
   putSettingsSecret(tx, RESTORE_SECRET + id, settings, nextId())
   const restore = {
     secret: RESTORE_SECRET + id,
@@ -134,6 +150,7 @@ function beginDownload(
     annotations: Object.fromEntries(group.map(target => [target.id, { name: '', labels: target.labels }])),
     isHeld: true,
     isTest: run.order.action === 'test',
+    ...(setAside !== undefined && { source: setAside, isStaged: true }),
   }
   const move = make('VolumeTransfer', { id, toNodeId: nodeId, startedAtMs: run.nowMs, isRestore: true, restore })
   for (const volume of group.flatMap(target => tx.get('volume', target.id) ?? [])) {
@@ -141,6 +158,12 @@ function beginDownload(
       throw backupError(`volume ${volumeName(volume)} is being moved or restored; try again afterwards`)
     tx.update('volume', { ...volume, move, copying: undefined, moveFailure: undefined })
   }
+}
+
+/** The settings of a volume's own repository, whose present secret wins; empty if there is none. */
+export function ownSettings(view: StoreView, { saved }: OpenBackup, name: string): string {
+  const secret = view.findByName('secret', name) ?? saved.findByName('secret', name)
+  return decodeSettings(secret?.spec?.data ?? new Uint8Array())
 }
 
 function heldMoveOf(view: StoreView, target: VolumeTarget): VolumeTransfer {
@@ -152,7 +175,8 @@ function heldMoveOf(view: StoreView, target: VolumeTarget): VolumeTransfer {
 /** Starts the cutover of staged volumes: their tasks stop, and the nodes set the present data aside. */
 export function releaseVolumes(tx: StoreTx, targets: readonly VolumeTarget[], nowMs: number): void {
   for (const target of targets) {
-    const [move, volume] = [heldMoveOf(tx, target), tx.get('volume', target.id)]
+    const move = heldMoveOf(tx, target)
+    const volume = tx.get('volume', target.id)
     if (volume !== undefined)
       tx.update('volume', { ...volume, stoppedAtMs: nowMs, move: { ...move, phase: 'stopping' } })
   }

@@ -1,5 +1,10 @@
 /** How the cluster's backups appear among the snapshots of a restic repository. */
-import type { BackupEntry, BackupReason, RepositoryAnswer } from '../../../api/generated/cluster-backups.ts'
+import type {
+  BackupEntry,
+  BackupReason,
+  RepositoryAnswer,
+  VolumeSnapshot,
+} from '../../../api/generated/cluster-backups.ts'
 import { keepOptions } from '../../../api/swarm/volume/volume-labels.ts'
 import {
   assertComplete,
@@ -41,9 +46,9 @@ export function entryTags({
 export async function listEntries(
   restic: Restic,
   signal: AbortSignal,
-): Promise<Pick<RepositoryAnswer, 'entries' | 'warnings'>> {
+): Promise<Pick<RepositoryAnswer, 'entries' | 'snapshots' | 'warnings'>> {
   const { snapshots, warnings } = await listSnapshots(restic, [], signal)
-  return { entries: entriesIn(snapshots), warnings }
+  return { entries: entriesIn(snapshots), snapshots: { all: volumeSnapshotsIn(snapshots) }, warnings }
 }
 
 /** The scheduled backups of a series that the rules do not keep. */
@@ -117,6 +122,21 @@ function entriesIn(snapshots: readonly ResticSnapshot[]): readonly BackupEntry[]
         failures: countOf('failures'),
       }
     })
+}
+
+/** A snapshot of volumes is complete by its own tag, or by another snapshot's `confirms`. */
+function volumeSnapshotsIn(snapshots: readonly ResticSnapshot[]): readonly VolumeSnapshot[] {
+  const confirmed = snapshots.flatMap(snapshot => valuesOf(snapshot, 'confirms')).filter(id => id !== '')
+  return snapshots
+    .filter(({ id, tags = [] }) => tags.includes('complete') || confirmed.some(short => id.startsWith(short)))
+    .map(snapshot => ({
+      id: snapshot.id,
+      original: snapshot.original ?? '',
+      atMs: Date.parse(snapshot.time),
+      series: [...valuesOf(snapshot, 'cluster'), ...valuesOf(snapshot, 'incarnation')].join('.'),
+      volumeIds: valuesOf(snapshot, 'volume-id'),
+      bytes: Number(valuesOf(snapshot, 'bytes').find(text => /^\d{1,15}$/.test(text)) ?? 0),
+    }))
 }
 
 function valuesOf({ tags = [] }: ResticSnapshot, key: string): readonly string[] {

@@ -62,6 +62,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     leaseMs: _leaseMs,
     source: _source,
     checkpointMs: _checkpointMs,
+    restoredFrom,
     ...rest
   } = volume
   // dataEpoch() counts epoch 0 as 1, because a node assigns epoch 1 to data that has no owner mark yet.
@@ -71,7 +72,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     nodeId: node.id,
     hostname: hostOf(node),
     epoch,
-    ...(!keepsCopies && { firstEpoch: epoch }),
+    ...(keepsCopies ? restoredFrom && { restoredFrom } : { firstEpoch: epoch }),
     hasData: treeId !== '',
     treeId,
     origin,
@@ -168,7 +169,13 @@ function afterMoveReport(volume: Volume, { transfer, report, nowMs, view, isSour
   const origin = isRestore ? 'restored from a backup' : `moved from node ${volume.hostname}${displaced}`
   // Backups of earlier versions have no host names.
   const hostnames = transfer.restore?.hostnames.length ? transfer.restore.hostnames : volume.hostnames
-  return beginEpoch({ ...volume, hostnames }, { node, treeId: transfer.id, origin, keepsCopies: !isRestore, nowMs })
+  const next = beginEpoch(
+    { ...volume, hostnames },
+    { node, treeId: transfer.id, origin, keepsCopies: !isRestore, nowMs },
+  )
+  if (restore?.source === undefined) return restore === undefined ? next : { ...next, restoredFrom: restore.backupId }
+  const { source } = restore
+  return { ...next, treeId: '', source, restoredFrom: source, origin: `took the data of volume ${source} back` }
 }
 
 /**

@@ -152,7 +152,11 @@ async function backUp(
       images,
       hostnames,
     }
-    const saved = await repository.save({ labels, keep: job.keep, expectsRepository, takeSource, onProgress }, signal)
+    const kept = volumes.flatMap(({ backups }) => backups?.kept?.ids ?? [])
+    const saved = await repository.save(
+      { labels, keep: job.keep, kept, expectsRepository, takeSource, onProgress },
+      signal,
+    )
     outcome = { result: make('BackupResult', { ...saved, repository: repository.address }) }
   } catch (error) {
     signal.throwIfAborted()

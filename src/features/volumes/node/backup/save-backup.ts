@@ -14,8 +14,8 @@ import {
   leftoverSnapshots,
   tagsOf,
 } from './backup-tags.ts'
-import { assertComplete, assertForgotten } from '../../../../daemon/restic/list-snapshots.ts'
-import { resticFailedError } from '../../../../daemon/restic/restic-errors.ts'
+import { assertComplete, assertForgotten, type ResticSnapshot } from '../../../../daemon/restic/list-snapshots.ts'
+import { resticFailedError, resticWarnings } from '../../../../daemon/restic/restic-errors.ts'
 import {
   isOnSameDisk,
   LOCKED_ERROR_CODE,
@@ -34,6 +34,8 @@ export interface SaveBackupRequest {
     'hostname' | 'clusterId' | 'incarnation' | 'series' | 'volumeIds' | 'services' | 'images' | 'hostnames'
   >
   readonly keep: string
+  /** Snapshots that stay whatever `keep` says. */
+  readonly kept?: readonly string[]
   readonly expectsRepository: boolean
   readonly takeSource: (order: SnapshotOrder) => Promise<VolumeSnapshot>
   readonly onProgress: (bytes: number, totalBytes: number) => void
@@ -87,14 +89,38 @@ export async function saveBackup(
       await retryWhileLocked(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
       assertForgotten(leftovers, await findSnapshots(restic, [series], signal))
     }
-    const rules = keepOptions(request.keep) ?? []
-    const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
-    if (rules.length > 0) await retryWhileLocked(restic, () => restic.run(forget, signal), signal)
+    await applyRetention(restic, request, signal)
     return { ...saved, id, warning: '' }
   } catch (error) {
     signal.throwIfAborted()
     return { ...saved, id, warning: `old backups were not removed: ${messageOf(error)}` }
   }
+}
+
+async function applyRetention(
+  restic: Restic,
+  { labels, keep, kept = [] }: SaveBackupRequest,
+  signal: AbortSignal,
+): Promise<void> {
+  const rules = keepOptions(keep) ?? []
+  if (rules.length === 0) return
+  const series = `series=${labels.series}`
+  const policy = ['--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
+  const forget = (args: readonly string[]): Promise<unknown> =>
+    retryWhileLocked(restic, () => restic.run(['forget', '-q', '--prune', ...args], signal), signal)
+  if (kept.length === 0) return void (await forget(policy))
+  const { stdout, stderr } = await restic.run(['forget', '--dry-run', '--no-lock', '--json', ...policy], signal)
+  assertComplete({ warnings: resticWarnings(stderr, restic.settings) })
+  const groups = JSON.parse(stdout.toString().trim() || 'null') as
+    | readonly { readonly remove: readonly ResticSnapshot[] | null }[]
+    | null
+  const expired = (groups ?? [])
+    .flatMap(({ remove }) => remove ?? [])
+    .filter(({ id, original = '' }) => !kept.some(each => id.startsWith(each) || original.startsWith(each)))
+    .map(({ id }) => id)
+  if (expired.length === 0) return
+  await forget(expired)
+  assertForgotten(expired, await findSnapshots(restic, [series], signal))
 }
 
 /** @returns the id of the snapshot by which restic may skip unchanged files that it reads in place */
