@@ -28,9 +28,9 @@ exec su postgres -c 'exec ${BIN}/postgres -D /data/pg -h 0.0.0.0 -k /tmp -c shar
 
 const MAKE_IMAGE = `set -eu; root=$(mktemp -d); trap 'rm -rf "$root"' EXIT
 bash deploy/examples/image.sh "$1"; tar -C "$root" -xf "$1"
-programs=$(realpath -s ${BIN}/{postgres,initdb,psql,pg_dump,../lib/plpgsql.so,../lib/dict_snowball.so})
+programs=$(realpath -s ${BIN}/{postgres,initdb,psql,pg_dump,pg_amcheck,../lib/{plpgsql,dict_snowball,amcheck}.so})
 cp -L --parents $programs $(ldd $programs | grep -o '/[^ ]*\\.so[^ :]*' | grep -v postgresql | sort -u) "$root"
-cp -r --parents /usr/share/postgresql/15/{*.bki,*.sql,*.txt,*.sample,extension/plpgsql*,timezonesets} "$root"
+cp -r --parents /usr/share/postgresql/15/{*.bki,*.sql,*.txt,*.sample,extension/{plpgsql,amcheck}*,timezonesets} "$root"
 cp -rL --parents /usr/share/zoneinfo/{UTC,GMT} /usr/share/postgresql/15/tsearch_data/english.stop "$root"
 echo 'postgres:x:999:999::/tmp:/bin/sh' >>"$root/etc/passwd"; echo 'postgres:x:999:' >>"$root/etc/group"
 cat >"$root/entrypoint"; chmod +x "$root/entrypoint"; tar -C "$root" -cf "$1" .`

@@ -208,7 +208,8 @@ test('a backup of the cluster brings a removed stack back with its data', async 
   await app.run('backup enable backups.env')
   await app.run('exec saved_db.1 rm /d/rows')
   await app.run('stack rm saved')
-  await app.run('backup restore --stack saved --yes')
+  const id = await app.run("backup ls --format '{{.ID}}'")
+  await app.run(`backup restore --stack saved --backup ${id} --yes`)
   assert.equal(await app.run('exec saved_db.1 ls /d'), 'rows')
 })
 

@@ -34,7 +34,7 @@ test('the printed command brings back code and rows, can be undone, and also res
   assert.doesNotMatch(await columns(), /shipped/)
 
   await shop.ok('stack', 'rm', '--detach=false', 'shop')
-  await shop.ok('backup', 'restore', '--stack', 'shop', '--yes')
+  await runPrinted(failed.said)
   assert.equal(await shop.exec('db', 'cat /run/secrets/key'), 'sesame')
   await shop.verify()
 })

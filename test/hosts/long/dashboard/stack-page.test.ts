@@ -284,7 +284,7 @@ test("an admin restores yesterday's data, and not the newest backup, after its p
   await openShop(admin)
   await admin.sees(/Last backup/)
   await admin.press('Restore…')
-  assert.ok(!(await admin.sees(/shop: 3 services, 1 volume/, 'dialog pre')).includes(`${yesterday}`))
+  assert.ok(!(await admin.sees(/shop_data\s+restore[^]*shop_web/, 'dialog .restore-plan')).includes(`${yesterday}`))
   await admin.reach(/^Backup/)
   await admin.page.keyboard.press('End')
   await admin.sees(new RegExp(`Backup ${yesterday} of [^]*set aside for a week`), 'dialog')
