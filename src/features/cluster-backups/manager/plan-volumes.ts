@@ -43,7 +43,7 @@ export function planVolumes(facts: DataFacts, copy: StackCopy): readonly Planned
   const isRemoved = !servicesByStack(view).has(copy.name)
   const isUndo =
     entry.reason === 'restore' &&
-    (copy.volumes.some(order => setAsideOf(facts, order, present.get(order)) !== undefined) || hasSwitched(view, entry))
+    (copy.volumes.some(order => wasReplaced(order, present.get(order))) || hasSwitched(view, entry))
   return copy.volumes.map(order => {
     const { record } = order
     const volume = present.get(order)
@@ -52,7 +52,7 @@ export function planVolumes(facts: DataFacts, copy: StackCopy): readonly Planned
     const decide = (): Decision => {
       if (same !== undefined && isRemoved && !isNamed)
         return kept(view, same, `that is newer than any backup; --backup ${shortId(entry.id)} replaces it`)
-      if (same !== undefined && isUndo && (same.firstEpoch ?? 0) <= dataEpoch(record))
+      if (same !== undefined && isUndo && !wasReplaced(order, same))
         return kept(view, same, 'the restore has not replaced it')
       const aside = isUndo ? setAsideOf(facts, order, volume) : undefined
       const isUsable = aside?.hostname === volume?.hostname && managersWithout(view, 'restore-plans').length === 0
@@ -93,6 +93,11 @@ function onNode(view: StoreView, volume: Volume | undefined): readonly VolumeDat
   return volume === undefined ? [] : [make('VolumeData', { place: 'node', hostname: hostOfVolume(view, volume) })]
 }
 
+/** Whether the volume has got other data since the backup. */
+function wasReplaced({ record }: VolumeCopyOrder, volume: Volume | undefined): boolean {
+  return volume?.id === record.id && (volume.firstEpoch ?? 0) > dataEpoch(record)
+}
+
 /** Whether the restore that made this backup went on to replace its stack. */
 function hasSwitched(view: StoreView, { id }: BackupEntry): boolean {
   return RUN.list(view).some(({ value }) => value.savedId && id.startsWith(value.savedId) && value.restored.length > 0)
@@ -101,10 +106,11 @@ function hasSwitched(view: StoreView, { id }: BackupEntry): boolean {
 /** The data that a restore has set aside at its cutover. Unlike the backup before that, it has every write. */
 function setAsideOf(
   { view, inventories, entry }: DataFacts,
-  { record, source }: VolumeCopyOrder,
+  order: VolumeCopyOrder,
   volume: Volume | undefined,
 ): VolumeData | undefined {
-  if (volume?.id !== record.id || (volume.firstEpoch ?? 0) <= dataEpoch(record)) return undefined
+  const { record, source } = order
+  if (volume === undefined || !wasReplaced(order, volume)) return undefined
   if (!inventories.hasReported(volume.nodeId) && !isNodeAway(view.get('node', volume.nodeId)))
     throw backupError(`node ${volume.hostname} has not reported its volumes yet; try again in a moment`)
   const wanted = epochName(source, dataEpoch(record))

@@ -98,7 +98,9 @@ function dataOf({ volumes: [row] }: RestorePlan): string {
 }
 
 test("a restore takes a stack's and a volume's newer backups, unless a backup is named", async () => {
-  const repository = new Repository().backup('night', { series: 'lost' }).backup('noon', { series: 'lost', isWhole: false })
+  const repository = new Repository()
+    .backup('night', { series: 'lost' })
+    .backup('noon', { series: 'lost', isWhole: false })
   assert.equal(dataOf(await repository.plan({}, [node('b')])), 'restore of-noon')
   repository.snapshot('hourly', 'lost')
   const plan = await repository.plan({}, [node('b')])
@@ -174,10 +176,19 @@ test('a running service is not replaced by one that has no place', async () => {
 })
 
 test('on a smaller cluster, a constraint on a label that no node gets is dropped and named', async () => {
-  const on = (role: string): Draft<ServiceSpec> => ({ task: { placement: { constraints: [`node.labels.role==${role}`] } } })
-  const lost = [node('x', { role: 'web' }), node('a', { role: 'db' }), service('db', on('db')), service('web', on('web'))]
+  const on = (role: string): Draft<ServiceSpec> => ({
+    task: { placement: { constraints: [`node.labels.role==${role}`] } },
+  })
+  const lost = [
+    node('x', { role: 'web' }),
+    node('a', { role: 'db' }),
+    service('db', on('db')),
+    service('web', on('web')),
+  ]
   const token = { resource: { id: 'r', type: 'token' } }
-  const plan = await new Repository().backup('night', { series: 'lost' }, [...lost, volume(), token]).plan({}, [node('b')])
+  const plan = await new Repository()
+    .backup('night', { series: 'lost' }, [...lost, volume(), token])
+    .plan({}, [node('b')])
   assert.deepEqual(
     plan.services.map(({ hostnames }) => hostnames),
     [['b'], ['b']],

@@ -55,15 +55,22 @@ test('a restore of PostgreSQL under writes, its undo and the undo of that lose n
   await app.run('compose down -v')
 })
 
-test('a named backup outlives a volume\'s own retention, a lost image stops nothing, and the rest waits', async t => {
+test("a named backup outlives a volume's own retention, a lost image stops nothing, and the rest waits", async t => {
   const app = new LabProject(lab, 'app')
   await lab.dockerWith({ input: settingsOf('own') }, 1, 'secret', 'create', 'own', '-')
   for (const host of [1, 2]) await lab.ok(host, 'tag', 'busybox', '127.0.0.1:9/old')
   const own = { 'shoal.volume.backup': 'own', 'shoal.volume.backup.schedule': '@yearly' }
   const db = { ...SLEEPER, volumes: ['data:/d'], deploy: { ...QUICK, labels: own } }
-  const search = { ...SLEEPER, volumes: ['index:/d'], deploy: { ...QUICK, labels: { 'shoal.volume.before': 'exit 1' } } }
+  const search = {
+    ...SLEEPER,
+    volumes: ['index:/d'],
+    deploy: { ...QUICK, labels: { 'shoal.volume.before': 'exit 1' } },
+  }
   const deploy = async (web: string): Promise<string> => {
-    app.save({ services: { db, search, web: { ...SLEEPER, image: web, deploy: QUICK } }, volumes: { data: {}, index: {} } })
+    app.save({
+      services: { db, search, web: { ...SLEEPER, image: web, deploy: QUICK } },
+      volumes: { data: {}, index: {} },
+    })
     return app.run('up')
   }
   const writeAndSave = async (text: string): Promise<void> => {
@@ -71,9 +78,11 @@ test('a named backup outlives a volume\'s own retention, a lost image stops noth
     await app.run('volume backup --keep last=1 app_data')
   }
   await deploy('127.0.0.1:9/old')
-  await app.run('service create -d --no-resolve-image --name mail --mode replicated-job --restart-condition none busybox false')
+  await app.run(
+    'service create -d --no-resolve-image --name mail --mode replicated-job --restart-condition none busybox false',
+  )
   await writeAndSave('good')
-  await app.run('token create --role viewer revived')
+  await app.run('token create revived --role viewer')
   app.save(settingsOf('app'), '../app.env')
   await app.run("backup enable --schedule '@every 5s' --keep last=50 ../app.env", 1)
   const id = await eventually('a scheduled backup', WAIT_MS, async () =>
@@ -81,7 +90,10 @@ test('a named backup outlives a volume\'s own retention, a lost image stops noth
   )
   await app.run('backup disable')
   await writeAndSave('damaged')
-  assert.match(await app.run('backup restore --stack app --dry-run ../app.env'), /app_data gets the volume's own backup/)
+  assert.match(
+    await app.run('backup restore --stack app --dry-run ../app.env'),
+    /app_data gets the volume's own backup/,
+  )
 
   await deploy('busybox')
   await lab.ok(1, 'rmi', '-f', '127.0.0.1:9/old')
