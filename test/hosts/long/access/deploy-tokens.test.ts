@@ -110,6 +110,13 @@ test('nothing of another stack or of the hosts is read or changed', async () => 
     assert.match(await curl(path), / 403$/, path)
 })
 
+test('a deployer gets no backup outside a deployment, and none of another stack', async () => {
+  assert.match(await shoal(1, 'backup', 'create', 'shop'), /a deployer gets a backup only before a deployment/)
+  const body = JSON.stringify({ Stack: 'shop', WithStacks: ['bank'], BeforeDeployment: true })
+  const post = ['curl', '-s', '--cacert', job.caPath, '--oauth2-bearer', token, '--json', body]
+  assert.match(await job.run(0, [...post, `${ORIGIN}/shoal/cluster-backups/create`]), /no access to the stack bank/)
+})
+
 test('a deployer reads the running file, the image updates and the route checks of its own stack', async () => {
   assert.match(await shoal(0, 'stack', 'config', '--running', 'shop'), /running specs of the stack shop/)
   for (const service of ['shop_db', 'bank_vault'])

@@ -1,6 +1,6 @@
 /** A followed stack keeps to its ref and its files, and is deployed only by commits that change it. */
 import assert from 'node:assert/strict'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { AuditEntry } from '../../../../src/api/dashboard/access.ts'
@@ -131,4 +131,28 @@ test('a refused commit is in the audit log, and its output names the line of the
   const failed = await world.reaches('audit', 'failed', repository.push('Missing', { 'compose.yaml': missing }))
   assert.match(failed.Output ?? '', /secret not found: key/)
   await world.remove('audit')
+})
+
+test('a followed stack deploys a job without its backup if it is told to, once or always', async () => {
+  const repository = world.server.create('jobs')
+  const file = (version: string) => ({
+    'compose.yaml': sleeperFile(
+      'volumes: [data:/d]',
+      `  job: { image: busybox, command: [echo, ${version}], deploy: { mode: replicated-job } }\nvolumes: { data: {} }`,
+    ),
+  })
+  const first = repository.push('First', file('one'))
+  await world.follow('jobs', repository)
+  await world.reaches('jobs', 'synced', first)
+  const folder = join(world.lab.folder, 'backups')
+  const settings = `RESTIC_REPOSITORY=${folder}\nRESTIC_PASSWORD=x\nSHOAL_STATE_KEY=0123456789abcdef\n`
+  await world.shoal(0, ['backup', 'enable', '-'], settings)
+  rmSync(folder, { recursive: true })
+  const { Output } = await world.reaches('jobs', 'failed', repository.push('Second', file('two')))
+  assert.match(Output ?? '', /Nothing was deployed[^]*shoal stack sync --no-backup/)
+  await world.shoal(0, ['stack', 'sync', '--no-backup', '--wait', 'jobs'])
+  await world.follow('jobs', repository, '--no-backup')
+  await world.reaches('jobs', 'synced', repository.push('Third', file('three')))
+  await world.shoal(0, ['backup', 'disable'])
+  await world.remove('jobs')
 })

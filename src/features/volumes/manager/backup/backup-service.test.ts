@@ -9,6 +9,7 @@ import { CAPABILITY } from '../../../../api/swarm/capability.ts'
 import { FakeClock } from '../../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../../platform/log/memory-logger.ts'
+import { BackupRepositoryClaims } from './backup-claims.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
 import { BackupService } from './backup-service.ts'
 
@@ -168,4 +169,16 @@ test('--force gives up a node that was not seen since a restore, and takes the o
     [warnings, view.get('node', 'n1')?.status?.state, view.get('volume', 'tmp')?.move?.toNodeId],
     [['volume tmp of the same service has no backup, and starts empty'], 'down', 'n2'],
   )
+})
+
+test('a job that its node never begins is given up after ten minutes, and a silent one after six hours', async () => {
+  const { world, service, of } = await cluster()
+  const claims = new BackupRepositoryClaims()
+  const stalledAt = (nowMs: number): readonly string[] => [...claims.findStalled(world.store.view(), nowMs).values()]
+  stalledAt(0)
+  await service.backUp(make('StartBackupRequest', { name: 'db' }), from('n1'))
+  assert.deepEqual([stalledAt(0), stalledAt(10 * MINUTE_MS)], [[], ['its node did not begin it']])
+  claims.claim(world.store.view(), of('db').job?.id ?? '', 'n1')
+  assert.deepEqual([stalledAt(HOUR_MS), stalledAt(6 * HOUR_MS)], [[], []])
+  assert.deepEqual(stalledAt(7 * HOUR_MS), ['its node has reported no progress for six hours'])
 })
