@@ -111,6 +111,8 @@ export async function startSftpServer(home: string, root: string): Promise<Backu
     `HostKey ${home}/host`,
     `AuthorizedKeysFile ${home}/user.pub`,
     'PidFile none',
+    // What a server prints is no warning of restic.
+    `Banner ${home}/host.pub`,
     'StrictModes no',
     'UsePAM yes',
     'PasswordAuthentication no',

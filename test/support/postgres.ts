@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { run, type Lab } from './lab.ts'
 import { eventually } from './until.ts'
 
-const BIN = '/usr/lib/postgresql/15/bin'
+export const BIN = '/usr/lib/postgresql/15/bin'
 const WRITE_PAUSE_MS = 10
 /** A connection to a host that has vanished gets no answer. */
 const ANSWER_LIMIT_MS = 8_000

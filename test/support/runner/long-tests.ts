@@ -113,7 +113,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/volumes', {
     covers: 'src/features/volumes src/daemon/restic agent/engine/volume src/cli/commands/volume',
     tests: `volume-moves:100 volume-guards:60 volume-backups:150 volume-history:170 volume-orders:170
-      volume-failures:260 backup-repositories:200 limited-keys:70`,
+      volume-failures:260 backup-repositories:200 limited-keys:70 busy-backups:120`,
     related: 'upgrade/volumes upgrade/cluster-data upgrade/volume-history',
   }),
   row('long/applications', {

@@ -52,12 +52,12 @@ const VERBS: Readonly<Record<RepositoryVerb, (scope: CallScope) => Answer>> = {
   load,
   fetch: scope => inFolder(scope, fetchImages),
   expire: async ({ restic, entry, call, signal }) => {
-    const [expired, list] = await Promise.all([
-      findExpired(restic, entry.series, call.keep, signal),
-      listEntries(restic, signal),
-    ])
-    const warnings = [...new Set([...list.warnings, ...expired.warnings])]
-    return { ...list, ids: warnings.length === 0 ? expired.ids : [], warnings }
+    const list = await listEntries(restic, signal)
+    const scheduled = list.entries.filter(({ series, reason }) => series === entry.series && reason === 'scheduled')
+    // Every rule keeps the newest backup.
+    if (list.warnings.length > 0 || scheduled.length < 2) return list
+    const { ids, warnings } = await findExpired(restic, entry.series, call.keep, signal)
+    return { ...list, ids: warnings.length === 0 ? ids : [], warnings }
   },
   forget: ({ restic, entry, call, signal }) => forgetEntries(restic, entry, call.ids, signal).then(() => ({})),
   check: ({ restic, call, signal }) =>

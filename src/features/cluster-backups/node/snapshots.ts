@@ -71,8 +71,7 @@ export async function findExpired(
     return { removed, warnings: resticWarnings(stderr, restic.settings) }
   }
   // Complete backups are counted among themselves, so that no incomplete one displaces them.
-  const complete = await dryRun(COMPLETE_TAG)
-  const all = await dryRun()
+  const [complete, all] = await Promise.all([dryRun(COMPLETE_TAG), dryRun()])
   const incomplete = all.removed.filter(({ tags }) => !tags?.includes(COMPLETE_TAG))
   return {
     ids: [...complete.removed, ...incomplete].map(({ id }) => id),

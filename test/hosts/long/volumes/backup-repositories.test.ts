@@ -14,6 +14,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { make } from '../../../../src/api/codec/codec.ts'
+import { forgetEntries } from '../../../../src/features/cluster-backups/node/snapshots.ts'
 import { findBackups, findSnapshots } from '../../../../src/features/volumes/node/backup/backup-tags.ts'
 import { Restic, type ResticDeps } from '../../../../src/daemon/restic/restic.ts'
 import { restoreBackup } from '../../../../src/features/volumes/node/backup/repository.ts'
@@ -305,6 +307,36 @@ function testRepositories(program: string): void {
         [last.id, true],
       ],
     )
+  })
+
+  test('the lock of another host with the same name stays, and nothing is pruned', { skip }, async t => {
+    const restic = resticFor(place('folder', 'namesake'))
+    await save(restic, odd)
+    // The other host's process ids do not exist here.
+    const other = shell(
+      'until [ -e "$3" ]; do sleep .1; done | RESTIC_PASSWORD="$2" unshare --pid --fork --mount-proc sh -c ' +
+        `'echo $(($(cat /proc/sys/kernel/pid_max) - 9)) >/proc/sys/kernel/ns_last_pid; ` +
+        `restic -q --no-cache -r "$0" backup --stdin; true' "$1"`,
+      ...[join(root, 'namesake'), PASSPHRASE, join(top, 'namesake-ends')],
+    )
+    t.after(() => Promise.all([shell('touch "$1"', join(top, 'namesake-ends')), other]))
+    const locks = (): readonly string[] => readdirSync(join(root, 'namesake/locks')).filter(name => name.length === 64)
+    const lock = await eventually('the lock', 30_000, async () => locks()[0])
+    assert.match((await save(restic, odd, { keep: 'last=1' })).warning, /another restic uses/)
+    assert.deepEqual(locks(), [lock])
+  })
+
+  test('an unreadable snapshot makes a list incomplete, and then nothing is deleted', { skip }, async () => {
+    const restic = resticFor(place('folder', 'unreadable'))
+    const first = await save(restic, odd)
+    const damaged = await save(restic, odd)
+    const damage = 'printf XXXX | dd of="$1" bs=1 seek=40 conv=notrunc; rm -f "$2"/*/snapshots/*/"$3"'
+    await shell(damage, join(root, 'unreadable/snapshots', damaged.id), join(top, 'cache'), damaged.id)
+    assert.match((await findBackups(restic, ALL, signal)).warnings.join(), /cannot list all backups/)
+    const last = await save(restic, odd, { keep: 'last=1' })
+    assert.match(last.warning, /old backups were not removed: restic cannot list all backups/)
+    await assert.rejects(forgetEntries(restic, make('BackupEntry', {}), [first.id], signal), /cannot list all backups/)
+    assert.deepEqual(await backupIds(restic), [first.id, last.id])
   })
 
   test("a restore outlasts an outage, and another backup's retention waits for it", { skip }, async t => {

@@ -85,15 +85,24 @@ export async function saveBackup(
       list = await findSnapshots(restic, [series], signal)
     assertComplete(list)
     const leftovers = leftoverSnapshots(list.snapshots).map(each => each.id)
-    if (leftovers.length > 0) {
-      await retryWhileLocked(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
+    if (leftovers.length > 0 && (await forgetUnlessLocked(restic, leftovers, signal)))
       assertForgotten(leftovers, await findSnapshots(restic, [series], signal))
-    }
     await applyRetention(restic, request, signal)
     return { ...saved, id, warning: '' }
   } catch (error) {
     signal.throwIfAborted()
     return { ...saved, id, warning: `old backups were not removed: ${messageOf(error)}` }
+  }
+}
+
+/** Other backups may use the repository for hours, and the next backup can remove these snapshots as well. */
+async function forgetUnlessLocked(restic: Restic, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
+  try {
+    await restic.run(['forget', '-q', ...ids], signal)
+    return true
+  } catch (error) {
+    if (hasCode(error, LOCKED_ERROR_CODE)) return false
+    throw error
   }
 }
 
