@@ -9,7 +9,7 @@ const SHOWN_MAX = 200
 
 /**
  * Runs commands in a running container, one after another. After an abort the current command keeps running until the
- * container stops.
+ * container stops, unless `endsOnAbort` is set.
  * @throws ShoalError `hook-failed` when one ends with a status other than 0
  * @throws signal.reason
  */
@@ -18,6 +18,7 @@ export async function runHooks(
   containerId: string,
   hooks: readonly ContainerHook[],
   signal: AbortSignal,
+  { endsOnAbort = false } = {},
 ): Promise<void> {
   for (const [index, hook] of hooks.entries()) {
     signal.throwIfAborted()
@@ -29,6 +30,7 @@ export async function runHooks(
       attachStdout: true,
       attachStderr: true,
       tty: false,
+      ...(endsOnAbort && { endsWithClient: true }),
       ...(hook.user === '' ? {} : { user: hook.user }),
       ...(hook.workingDir === '' ? {} : { workingDir: hook.workingDir }),
     })

@@ -15,7 +15,8 @@ const GRACE_MS = 2_000
  */
 export async function hangUp(shell: Launched, kernel: Kernel, clock: Clock, signal: AbortSignal): Promise<void> {
   const stat = statOf(shell.pid)
-  const group = stat?.session === shell.pid ? stat.foregroundGroup : 0
+  // Without a terminal there is no foreground job, and the shell's commands are in its own group.
+  const group = stat?.session !== shell.pid ? 0 : stat.foregroundGroup > 0 ? stat.foregroundGroup : shell.pid
   const signalGroup = (number: number): void => {
     // A process group can outlive its leader. If the pid now belongs to another session, the group has ended.
     if (group > 1 && (statOf(group)?.session ?? shell.pid) === shell.pid) kernel.processes.kill(-group, number)

@@ -52,8 +52,11 @@ export function createVolumeManager(deps: VolumeManagerDeps): VolumeManager {
       // Each tunnel dials a separate connection, so that a large copy does not delay heartbeats.
       tunnel: async (transferId, signal) => openTunnel(dialer.dial(agent().state.managerAddress), transferId, signal),
     },
-    runHook: (containerId, command, signal) =>
-      runHooks(engine.execs, containerId, [make('ContainerHook', { command: ['/bin/sh', '-c', command] })], signal),
+    runHook: (containerId, command, signal) => {
+      const hook = make('ContainerHook', { command: ['/bin/sh', '-c', command] })
+      // An abandoned dump would write into the file of the next one.
+      return runHooks(engine.execs, containerId, [hook], signal, { endsOnAbort: true })
+    },
     prepareFor: (task, signal) => prepareNodeForTask(task, deps, signal),
   })
 }

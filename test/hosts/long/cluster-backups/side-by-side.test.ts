@@ -32,7 +32,7 @@ before(async () => {
   const db = { ...SLEEPER, command: `httpd -f -p 5432 -h ${DATA}`, volumes: [`data:${DATA}`], deploy }
   pg.save({ services: { db }, volumes: { data: {} }, networks: SHARED })
   const slow = new LabProject(lab, 'slow')
-  const hook = { 'shoal.volume.before': '[ ! -e /d/hang ] || { touch /d/busy; exec sleep 777; }' }
+  const hook = { 'shoal.volume.before': '[ ! -e /d/hang ] || { touch /d/busy; sleep 777; true; }' }
   slow.save({
     services: {
       db: { ...SLEEPER, volumes: ['data:/d'], deploy: { ...QUICK, labels: hook } },
