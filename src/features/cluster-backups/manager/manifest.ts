@@ -1,6 +1,7 @@
 /** Writes the store into a manifest, and reads it back. */
 import { heldJob } from '../../../../manager/stack/restored-jobs.ts'
-import { hasGivenUp, isMigration, whenCompleted } from '../../../../manager/start-order/condition.ts'
+import { hasGivenUp, isMeantToEnd, isMigration, whenCompleted } from '../../../../manager/start-order/condition.ts'
+import { findDependencies } from '../../../../manager/start-order/dependencies.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { rolloutOf } from '../../../../manager/store/rollout.ts'
@@ -9,9 +10,11 @@ import { StoreState } from '../../../../manager/store/store-state.ts'
 import { encode } from '../../../api/codec/codec.ts'
 import type { BackupEntry, BackupManifest, BackupOrder, SavedVolume } from '../../../api/generated/cluster-backups.ts'
 import type { Service, StoreObject, Task } from '../../../api/generated/objects.ts'
-import { haveSameTasks, withLastGoodSpec } from '../../../api/swarm/last-good.ts'
+import { isRouted } from '../../../api/swarm/http/read-http-routes.ts'
+import { canReturnToLastGood, haveSameTasks, withLastGoodSpec } from '../../../api/swarm/last-good.ts'
 import { isComposeService } from '../../../api/swarm/stack.ts'
 import { isJobMode, isTaskDesired, serviceMode, stateOf } from '../../../api/swarm/task-state.ts'
+import { databaseOfSpec } from '../../../api/swarm/volume/data-mounts.ts'
 import { shortId } from '../model.ts'
 import { backupError, seriesOf } from './records.ts'
 import type { BackupRepository } from './repository-link.ts'
@@ -62,12 +65,8 @@ function withFinishedTasks(view: StoreView, service: Service): readonly StoreObj
     if (bySlot.size > 0) return [{ service }, ...[...bySlot.values()].map(task => ({ task }))]
   }
   const isHeld = spec?.replicated !== undefined && isComposeService(spec.annotations) && isMigration(view, service)
-  if (
-    !isHeld &&
-    isSingleRun(service) &&
-    hasGivenUp(service, view) &&
-    !view.tasksOfService(service.id).some(isRestarted)
-  )
+  const hasEnded = hasGivenUp(service, view) && !view.tasksOfService(service.id).some(isRestarted)
+  if (hasEnded && !isHeld && isSingleRun(view, service))
     return withFailedTasks(view, service)
   if (rolloutOf(service).state !== 'failed') return [{ service }]
   return [{ service: isHeld ? { ...service, spec: heldJob(spec) } : (withLastGoodSpec(service) ?? service) }]
@@ -77,9 +76,19 @@ function placeOf(service: Service, { nodeId, slot }: Task): string | number {
   return serviceMode(service).startsWith('global') ? nodeId : slot
 }
 
-/** A server that has given up is to start again. A job has had its effects, and a scheduled one has further runs. */
-function isSingleRun(service: Service): boolean {
-  return service.schedule === undefined && isJobMode(serviceMode(service))
+/** A job or a command has had its effects. A server that has given up is to start again, and so is a scheduled job. */
+function isSingleRun(view: StoreView, service: Service): boolean {
+  const { spec, schedule } = service
+  if (schedule !== undefined || !isMeantToEnd(service)) return false
+  if (isJobMode(serviceMode(service))) return true
+  const isUsedBy = (other: Service): boolean =>
+    findDependencies(view, other).some(({ target, condition }) => target?.id === service.id && condition !== 'completed')
+  const isServer =
+    (spec?.endpoint?.ports.length ?? 0) > 0 ||
+    isRouted(spec?.annotations?.labels ?? {}) ||
+    databaseOfSpec(spec?.task?.container)?.isServer === true ||
+    view.list('service').some(isUsedBy)
+  return !isServer && !canReturnToLastGood(service)
 }
 
 /** A failed task stays desired until its successor is due. */

@@ -81,6 +81,7 @@ test("a named backup outlives a volume's own retention, a lost image stops nothi
   await app.run(
     'service create -d --no-resolve-image --name mail --mode replicated-job --restart-condition none busybox false',
   )
+  await app.run('service create -d --no-resolve-image --name once --restart-condition none busybox false')
   await writeAndSave('good')
   await app.run('token create revived --role viewer')
   app.save(settingsOf('app'), '../app.env')
@@ -108,9 +109,9 @@ test("a named backup outlives a volume's own retention, a lost image stops nothi
   const said = await app.run(`backup restore --backup ${id} ../app.env`, 1)
   t.diagnostic(said)
   assert.match(said, /newer, and not used: the volume's own backup[^]*app_index has no data, so its services wait/)
-  assert.match(said, /service mail: had failed, and was not run again/)
+  for (const job of ['mail', 'once']) assert(said.includes(`service ${job}: had failed, and was not run again`))
   assert.equal(await app.run('exec app_db.1 cat /d/f'), 'good')
-  assert.doesNotMatch(await app.run('ps --all'), /app_search|mail/)
+  assert.doesNotMatch(await app.run('ps --all'), /app_search|mail|once/)
   assert.match(said, /it brings back 1 token/)
   await eventually('the trouble', WAIT_MS, async () =>
     /revoked credentials/.exec((await lab.shoal(2, 'status')).stdout)?.at(0),
