@@ -66,14 +66,15 @@ function observeVolume(
   const { name, step, reason, snapshot, data } = row
   const failed = (text: string): Observation => ({ lines: [], failures: [`volume ${name} ${text}`] })
   const seen = (text: string): Observation => ({ lines: [`  volume ${name}: ${text}`], failures: [] })
+  const node = run.view.get('node', volume?.nodeId ?? '')
+  const host = node === undefined ? 'NODE' : hostnameIn(run.view, node.id)
   if (step === 'remove') return seen(`left out, since ${reason}`)
   if (step === 'wait')
     return failed(
       `has no data, so its services wait (${reason}); "shoal volume restore ${name}" takes another backup of it, ` +
-        `and "shoal volume move ${name} --empty" starts them without`,
+        `and "shoal volume use ${name} --node ${host} --empty" starts them without`,
     )
   if (volume === undefined) return failed('was removed meanwhile')
-  const host = hostnameIn(run.view, volume.nodeId)
   if (step === 'keep' && row.isLost)
     return failed(`still has its present data, since ${reason}; "shoal volume restore ${name}" takes another backup`)
   if (step === 'keep') return seen(`${host} has kept its data${reason && ` (${reason})`}`)

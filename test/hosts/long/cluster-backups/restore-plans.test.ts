@@ -116,6 +116,6 @@ test("a named backup outlives a volume's own retention, a lost image stops nothi
   await eventually('the trouble', WAIT_MS, async () =>
     /revoked credentials/.exec((await lab.shoal(2, 'status')).stdout)?.at(0),
   )
-  await app.run('volume move app_index --empty --yes')
+  await app.run(/shoal (volume use .* --empty)/.exec(said)?.[1] ?? assert.fail(said))
   await eventually('the index starts', WAIT_MS, async () => /app_search/.test(await app.run('ps')) || undefined)
 })
