@@ -24,6 +24,7 @@ export const JOBS: readonly Job[] = [
       'manager/orchestrator/resume-tasks.ts': 'drops replacements that do not serve, when a lost node returns',
       'manager/orchestrator/service-reconciler.ts': 'the service was removed',
       'manager/stack/forecast-nodes.ts': 'a rehearsal',
+      'src/features/cluster-backups/manager/pull-images.ts': 'its one-off tasks never start',
       'src/features/previews/manager/admission.ts': 'the preview was removed',
     },
   },

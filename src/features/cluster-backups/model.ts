@@ -58,7 +58,7 @@ export interface BackupOrderJson {
 
 export interface BackupLinesJson {
   readonly Lines: readonly string[]
-  /** As the `Backup` of a restore, it carries out the plan: the backup's ID if that says all, and else `Plan.Choice`. */
+  /** As the `Backup` of a restore, it carries out the plan: the backup's ID if that suffices, or `Plan.Choice`. */
   readonly Backup: string
   readonly ReplacesData: boolean
   /** Only of a restore's plan, and absent under a leader of version 0.4.0. */

@@ -66,8 +66,7 @@ function withFinishedTasks(view: StoreView, service: Service): readonly StoreObj
   }
   const isHeld = spec?.replicated !== undefined && isComposeService(spec.annotations) && isMigration(view, service)
   const hasEnded = hasGivenUp(service, view) && !view.tasksOfService(service.id).some(isRestarted)
-  if (hasEnded && !isHeld && isSingleRun(view, service))
-    return withFailedTasks(view, service)
+  if (hasEnded && !isHeld && isSingleRun(view, service)) return withFailedTasks(view, service)
   if (rolloutOf(service).state !== 'failed') return [{ service }]
   return [{ service: isHeld ? { ...service, spec: heldJob(spec) } : (withLastGoodSpec(service) ?? service) }]
 }
@@ -82,7 +81,9 @@ function isSingleRun(view: StoreView, service: Service): boolean {
   if (schedule !== undefined || !isMeantToEnd(service)) return false
   if (isJobMode(serviceMode(service))) return true
   const isUsedBy = (other: Service): boolean =>
-    findDependencies(view, other).some(({ target, condition }) => target?.id === service.id && condition !== 'completed')
+    findDependencies(view, other).some(
+      ({ target, condition }) => target?.id === service.id && condition !== 'completed',
+    )
   const isServer =
     (spec?.endpoint?.ports.length ?? 0) > 0 ||
     isRouted(spec?.annotations?.labels ?? {}) ||

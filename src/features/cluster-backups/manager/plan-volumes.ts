@@ -159,7 +159,7 @@ function fromRepository(facts: DataFacts, order: VolumeCopyOrder, intact: Volume
   }
 }
 
-/** The volume's snapshots, oldest first. A folder may be readable only on the volume's node, whose record then tells. */
+/** The volume's snapshots, oldest first. If only its node can read the repository, its record names them. */
 function snapshotsOf(
   { listings, entry }: DataFacts,
   { saved }: VolumeCopyOrder,
