@@ -54,7 +54,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/cluster-backups', {
     covers: 'src/features/cluster-backups src/daemon/restic',
-    tests: 'several-stacks:30 side-by-side:120 restore-plans:150 failed-migration:150 backup-tests:400 total-loss:450',
+    tests: 'several-stacks:30 side-by-side:120 restore-plans:200 failed-migration:150 backup-tests:400 total-loss:450',
   }),
   row('long/pushed-images', {
     covers: 'src/features/pushed-images src/machine/push',
