@@ -61,7 +61,9 @@ const firing = (): readonly string[] =>
 
 test('status notes unprotected data until backups are on, and what they leave out is named', async () => {
   assert.match(await app.run('status'), /Note: No backup covers the volumes of app\. [^]*No troubles/)
-  assert.match(await app.run('backup enable ../backups.env'), /\(1 volume, .*\nLeft out: host path .*logs of app_logs/)
+  const said = await app.run('backup enable ../backups.env')
+  assert.match(said, /\(1 volume, [^]*\nLeft out: host path .*logs of app_logs/)
+  assert.match(said, /\nLeft out: volume app_cache \(shoal.volume.backup is empty\)/)
 })
 
 test('a scheduled test and a trial restore touch neither data, backups, channels nor the outside', async () => {
