@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Backups beside plain restic, and their pause under pgbench. Needs root, a built checkout, and 50 GB of room.
 #   backups.sh speed GB                      backup and restore of that much random data
+#   backups.sh files COUNT                   the same with that many files of 2 kB, and an unchanged backup
 #   backups.sh pause GB ext4|xfs [CHECKOUT]  the longest transaction during a snapshot, also with an older checkout
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export LAB=shoalbenchbackup LAB_DIR=/var/lib/shoalbenchbackup-lab
 export DOCKER_HOST=unix://$LAB_DIR/h1/shoal.sock RESTIC_PASSWORD=x
-lab=deploy/lab/lab.sh shoal=deploy/bin/shoal home=$LAB_DIR/h1 gb=$2
+lab=deploy/lab/lab.sh shoal=deploy/bin/shoal home=$LAB_DIR/h1 gb=$2 count=$2
 trap '$lab down' EXIT
 
 timed() {
@@ -15,13 +16,36 @@ timed() {
   time { "${@:2}" >/dev/null 2>&1 && sync; }
 }
 
-speed() {
+deploy_app() {
   bash deploy/examples/image.sh "$home/busybox.tar"
   docker import "$home/busybox.tar" busybox >/dev/null
   echo '{services: {db: {image: busybox, init: true, command: sleep 2h, volumes: ["data:/d"]}}, volumes: {data: {}}}' |
     $shoal stack deploy -q --detach=false --resolve-image never -c - app >/dev/null
   $shoal backup enable "$home/backups.env" >/dev/null 2>&1
   restic -q -r "$home/plain" init >/dev/null
+}
+
+files() {
+  local data=$home/data/volumes/app_data/_data round
+  deploy_app
+  node -e 'const [top, count] = process.argv.slice(1)
+    for (let at = 0; at < count; at++) {
+      const folder = path.join(top, String(Math.floor(at / 500)))
+      if (at % 500 === 0) fs.mkdirSync(folder)
+      fs.writeFileSync(path.join(folder, String(at)), require("crypto").randomBytes(2000))
+    }' "$data" "$count"
+  for round in first unchanged; do
+    timed "restic backup, $round" restic --cache-dir "$home/cache" -r "$home/plain" backup "$data"
+    timed "shoal backup, $round" $shoal backup create
+  done
+  $shoal stack rm --detach=false app >/dev/null
+  timed 'restic restore' restic --cache-dir "$home/cache" -r "$home/plain" restore latest --target "$home/out"
+  timed 'shoal restore' $shoal backup restore --stack app --yes
+  grep VmHWM "/proc/$(cat "$home/shoal.pid")/status"
+}
+
+speed() {
+  deploy_app
   for ((i = 0; i < gb * 4; i++)); do openssl rand -out "$home/data/volumes/app_data/_data/$i" 250000000; done
   grep VmHWM "/proc/$(cat "$home/shoal.pid")/status"
   timed 'restic backup' restic --no-cache -r "$home/plain" backup "$home/data/volumes/app_data/_data"

@@ -127,11 +127,14 @@ async function save({ deps, restic, call, entry, signal }: CallScope, folder: st
   const tags = entryTags({ ...entry, failures: entry.failures + missingImages.length }).flatMap(tag => ['--tag', tag])
   // Linking changes the ctime of a blob, but never its content.
   const args = ['backup', '-q', '--json', '--ignore-inode', '--host', 'shoal', ...tags, ROOT]
-  const { stdout } = await retryWhileLocked(
-    restic,
-    () => restic.run(args, signal, { volumes: new Map([[ROOT, folder]]) }),
-    signal,
-  )
+  const volumes = new Map([[ROOT, folder]])
+  const upload = (...more: string[]): ReturnType<Restic['run']> =>
+    retryWhileLocked(restic, () => restic.run([...args, ...more], signal, { volumes }), signal)
+  const { stdout } = await upload().catch((error: unknown) => {
+    if (!hasCode(error, 'restic-failed')) throw error
+    // restic's search for the previous snapshot fails if any is unreadable.
+    return upload('--force')
+  })
   const id = /"snapshot_id":"(\w+)"/.exec(stdout.toString())?.[1]
   if (id === undefined) throw resticFailedError('restic did not report a snapshot')
   return { ids: [id], missingImages }

@@ -284,7 +284,7 @@ function testRepositories(program: string): void {
     await save(restic, bulk)
     const reader = shell(
       'RESTIC_PASSWORD="$2" restic -q --no-cache -r "$1" dump latest /data/random | ' +
-        'until [ -e "$3" ]; do sleep .1; done',
+        '{ until [ -e "$3" ]; do sleep .1; done; cat >/dev/null; }',
       ...[join(root, 'locked'), PASSPHRASE, join(top, 'release')],
     )
     const release = async (): Promise<void> => {

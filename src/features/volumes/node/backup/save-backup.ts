@@ -132,16 +132,24 @@ async function applyRetention(
   assertForgotten(expired, await findSnapshots(restic, [series], signal))
 }
 
-/** @returns the id of the snapshot by which restic may skip unchanged files that it reads in place */
+/** restic's options that choose the parent: the snapshot by which it skips unchanged files. */
+interface ParentOptions {
+  readonly inPlace: readonly string[]
+  readonly otherwise: readonly string[]
+}
+const NO_PARENT = ['--force']
+
 async function openOrCreate(
   restic: Restic,
   { labels, expectsRepository }: SaveBackupRequest,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<ParentOptions> {
   try {
-    const { snapshots } = await findSnapshots(restic, [], signal)
+    const { snapshots, warnings } = await findSnapshots(restic, [], signal)
     const wanted = [IN_PLACE_TAG, ...labels.volumeIds.map(id => `volume-id=${id}`)]
-    return completeSnapshots(snapshots).findLast(({ tags }) => wanted.every(tag => tags?.includes(tag)))?.id
+    const parent = completeSnapshots(snapshots).findLast(({ tags }) => wanted.every(tag => tags?.includes(tag)))
+    // restic's own search for a parent fails on an unreadable snapshot.
+    return { inPlace: parent ? ['--parent', parent.id] : NO_PARENT, otherwise: warnings.length > 0 ? NO_PARENT : [] }
   } catch (error) {
     if (!hasCode(error, 'no-backup-repository')) throw error
     if (expectsRepository)
@@ -152,7 +160,7 @@ async function openOrCreate(
           '`shoal volume backup --init`',
       )
     await restic.run(['init', '-q'], signal)
-    return undefined
+    return { inPlace: NO_PARENT, otherwise: [] }
   }
 }
 
@@ -186,7 +194,7 @@ async function upload(
   restic: Restic,
   { labels, onProgress }: SaveBackupRequest,
   { volumes, layers, inPlace = new Map<string, string>(), atMs, pauseMs }: VolumeSnapshot,
-  opened: Promise<string | undefined>,
+  opened: Promise<ParentOptions>,
   signal: AbortSignal,
 ): Promise<Omit<SavedBackup, 'warning'>> {
   const scanned = new Map([...volumes, ...inPlace])
@@ -198,9 +206,7 @@ async function upload(
     ...['backup', '--json', '--host', labels.hostname],
     ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
     ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE_TAG].join(',')],
-    ...(inPlace.size === 0
-      ? []
-      : ['--tag', IN_PLACE_TAG, ...(parent === undefined ? ['--force'] : ['--parent', parent])]),
+    ...(inPlace.size === 0 ? parent.otherwise : ['--tag', IN_PLACE_TAG, ...parent.inPlace]),
     ...['--', ...names, ...(hasHoles ? [SPARSE_LIST_FILE_NAME] : [])],
   ]
   let summary: ResticBackupOutputLine | undefined
@@ -270,6 +276,7 @@ async function saveCompletionReceipt(
   const args = [
     'backup',
     '-q',
+    ...NO_PARENT,
     '--host',
     hostname,
     '--tag',

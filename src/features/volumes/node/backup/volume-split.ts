@@ -11,7 +11,6 @@
  *   entry of such a one. The sides meet only there, so no rename can have given restic or the scan another folder.
  * - A hard link between the sides would be lost, so a volume with hard links on both is copied.
  */
-import { isUtf8 } from 'node:buffer'
 import { stat } from 'node:fs/promises'
 import type { VolumeHost } from '../volume-host.ts'
 import { DIGEST_LENGTH, scanVolumeFiles, splitAtNul, SURVEY_RECORD_KINDS as KINDS } from '../transfer/survey.ts'
@@ -195,7 +194,7 @@ function parentOf(folder: string): string {
 
 /** Whether the path can be an argument of a program, and a pattern of rsync. */
 function isPlain(path: string): boolean {
-  return path.length <= PATH_BYTES_MAX && !/[^ -\xff]|[*?[\\]/.test(path) && isUtf8(Buffer.from(path, 'latin1'))
+  return path.length <= PATH_BYTES_MAX && !/[^ -\xff]|[*?[\\]/.test(path) && !textOf(path).includes('\uFFFD')
 }
 
 function textOf(path: string): string {
