@@ -78,6 +78,44 @@ test('the starting replicas of `shoal up` stand in while their service has no re
   )
 })
 
+test('a service of `shoal up` that has completed has no address, as under Compose', async () => {
+  const objectsOf = (id: string, state: 'complete' | 'running' | 'failed', isCompose = true): Draft<StoreObject>[] => [
+    {
+      service: {
+        id,
+        spec: {
+          annotations: { name: id, labels: isCompose ? { 'compose.service': id } : {} },
+          replicated: { replicas: 1 },
+          task: { restart: { condition: 'on-failure' }, networks: [{ target: 'net' }] },
+        },
+        endpoint: { virtualIps: [{ networkId: 'net', address: '10.0.1.2/24' }] },
+      },
+    },
+    { task: { id, serviceId: id, slot: 1, nodeId: 'n', status: { state, appliedAtMs: 1 } } },
+  ]
+  const { store } = await createTestStore({
+    objects: [
+      { network: { id: 'net', spec: { annotations: { name: 'front' } } } },
+      { node: { id: 'n' } },
+      ...objectsOf('done', 'complete'),
+      ...objectsOf('failed', 'failed'),
+      ...objectsOf('plain', 'complete', false),
+      ...objectsOf('runs', 'running'),
+    ],
+  })
+  const network = store.view().get('network', 'net') ?? assert.fail()
+  const { services } = buildSharedTable(store.view(), network, store.view().list('task'))
+  assert.deepEqual(
+    services.map(({ name, virtualIp }) => [name, virtualIp]),
+    [
+      ['done', ''],
+      ['failed', '10.0.1.2'],
+      ['plain', '10.0.1.2'],
+      ['runs', '10.0.1.2'],
+    ],
+  )
+})
+
 test('a changed target port takes effect once half of the ready tasks have it', async () => {
   const endpoint = (targetPort: number) => ({ ports: [{ publishedPort: 8080, targetPort }] })
   const served = async (targets: readonly number[], capability = CAPABILITY): Promise<string> => {

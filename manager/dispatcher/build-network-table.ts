@@ -13,11 +13,12 @@ import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { portSources } from '../../src/api/engine/port-sources.ts'
 import { portLabelsOf } from '../../src/api/swarm/labels/container-labels.ts'
-import { isComposeReplica } from '../../src/api/swarm/stack.ts'
+import { isComposeReplica, isComposeService } from '../../src/api/swarm/stack.ts'
 import { hostnameOf } from '../../src/api/swarm/task-context.ts'
 import { isTaskDesired, isTaskLive, isTaskServing, stateOf } from '../../src/api/swarm/task-state.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { whenCompleted } from '../start-order/condition.ts'
 import { countedServices } from '../start-order/responders.ts'
 import { encryptionFor, networkEncryption } from './network-encryption.ts'
 import { groupOf, publicAliases, removedServices, withReach } from './network-services.ts'
@@ -234,7 +235,8 @@ function servicesOf(
   const withTasks = [...backends.keys()].flatMap(id => view.get('service', id) ?? [])
   const members = new Set([...view.servicesOnNetwork(network.id), ...withTasks])
   for (const service of [...members].sort((a, b) => compare(a.id, b.id))) {
-    const vip = service.endpoint?.virtualIps.find(candidate => candidate.networkId === network.id)
+    const isOver = !backends.has(service.id) && network.spec?.ingress !== true && hasExited(view, service)
+    const vip = isOver ? undefined : service.endpoint?.virtualIps.find(each => each.networkId === network.id)
     const config = service.spec?.task?.networks.find(isThis) ?? service.spec?.networks.find(isThis)
     const name = service.spec?.annotations?.name ?? ''
     const wanted = {
@@ -265,6 +267,11 @@ function servicesOf(
     })
   }
   return services
+}
+
+/** Under Compose, a container's name stops resolving when it exits, and scripts wait for a job by that. */
+function hasExited(view: NetworkObjects, service: Service): boolean {
+  return isComposeService(service.spec?.annotations) && whenCompleted(service, view) > 0
 }
 
 /**

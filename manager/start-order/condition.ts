@@ -56,13 +56,16 @@ export function isMeantToEnd(service: Service): boolean {
 }
 
 /** Time at which the last task of a job's run completed; 0 while the run goes on. */
-export function whenCompleted(service: Service, view: StoreView): number {
+export function whenCompleted(service: Service, view: Pick<StoreView, 'tasksOfService'>): number {
   const isDone = hasCompleted(service, { view, isCurrent: () => true })
   const tasks = isDone ? view.tasksOfService(service.id).filter(task => isOfCurrentRun(service, task)) : []
   return Math.max(0, ...tasks.map(task => task.status?.appliedAtMs ?? 0))
 }
 
-function hasCompleted(service: Service, { view, isCurrent }: Pick<DependencyContext, 'view' | 'isCurrent'>): boolean {
+function hasCompleted(
+  service: Service,
+  { view, isCurrent }: Pick<DependencyContext, 'isCurrent'> & { readonly view: Pick<StoreView, 'tasksOfService'> },
+): boolean {
   if (!isMeantToEnd(service)) return false
   const mode = serviceMode(service)
   const tasks = view.tasksOfService(service.id).filter(task => isOfCurrentRun(service, task))
