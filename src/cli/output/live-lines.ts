@@ -23,7 +23,7 @@ export class LiveLines {
     const lines = fitting.map(printableLine)
     if (stdout.isTTY === true) {
       const up = this.#shown.length === 0 ? '' : `\u001b[${this.#shown.length}A`
-      const width = Math.max(20, (stdout.columns ?? 80) - 1)
+      const width = Math.max(20, (stdout.columns || 80) - 1)
       stdout.write(`${up}${lines.map(line => `\r\u001b[2K${line.slice(0, width)}\n`).join('')}\u001b[J`)
     } else {
       const before = new Set(this.#shown.map(withoutSeconds))

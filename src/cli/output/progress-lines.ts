@@ -53,6 +53,6 @@ function drawRow(
   const up = rows.size - (rows.get(id) ?? 0)
   const text = printableLine(`${id}: ${status} ${progress}`)
     .trimEnd()
-    .slice(0, Math.max(20, (stdout.columns ?? 80) - 1))
+    .slice(0, Math.max(20, (stdout.columns || 80) - 1))
   stdout.write(`\u001b[${up}A\r\u001b[2K${text}\r\u001b[${up}B`)
 }
