@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
+import { mergeConfig } from '../engine/container/create/container-create.ts'
 import { containerRequest } from './container-request.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
@@ -29,6 +30,23 @@ test("command is the entrypoint, args the command; empty ones leave the image's"
   assert.deepEqual([config.Entrypoint, config.Cmd], [['a'], ['b']])
   const bare = request({ spec: { container: { image: 'x' } } }).config
   assert.equal('Entrypoint' in bare || 'Cmd' in bare || 'Healthcheck' in bare, false)
+})
+
+test("a task of `shoal up` has Compose's labels, and can clear the entrypoint without losing the image's command", () => {
+  const labels = { 'compose.service': 'laravel.test', 'com.docker.stack.namespace': 'shop' }
+  const spec = { container: { image: 'x', command: [''] } }
+  const { config } = request({ serviceAnnotations: { name: 'shop_laravel-test', labels }, spec })
+  assert.deepEqual(
+    Object.entries(config.Labels ?? {}).filter(([name]) => name.startsWith('com.docker.compose.')),
+    [
+      ['com.docker.compose.project', 'shop'],
+      ['com.docker.compose.service', 'laravel.test'],
+      ['com.docker.compose.oneoff', 'False'],
+    ],
+  )
+  const merged = mergeConfig(config, { Entrypoint: ['/entrypoint.sh'], Cmd: ['serve'] })
+  assert.deepEqual([merged.Entrypoint, merged.Cmd], [[], ['serve']])
+  assert.deepEqual(request({ spec }).config.Entrypoint, [''])
 })
 
 test("system labels override the user's", () => {

@@ -13,7 +13,7 @@ import { GATEWAY_PRIORITY, hostIpsOf, LINK_LOCAL_IPS, listOption } from '../../s
 import { isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { COMPOSE_SERVICE_LABEL, isComposeService } from '../../src/api/swarm/stack.ts'
+import { COMPOSE_SERVICE_LABEL, isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { labelsForPorts, portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import type {
   ContainerSpec,
@@ -83,12 +83,13 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
     ...(task.oneOff !== undefined && { StdinOnce: spec.openStdin && !spec.tty }),
     Env: [...spec.env.map(entry => expandEnv(entry, context)), ...resourceEnv(task)],
     Labels: {
+      ...composeLabels(task),
       ...ownLabels(task, spec),
       ...writerLabel(task, spec),
       ...(isComposeService(task.serviceAnnotations) && { [COMPOSE_LINKS_LABEL]: 'true' }),
       ...systemLabels(task),
     },
-    ...(spec.command.length > 0 ? { Entrypoint: spec.command } : {}),
+    ...(spec.command.length > 0 ? { Entrypoint: entrypointOf(task, spec) } : {}),
     ...(spec.args.length > 0 ? { Cmd: spec.args } : {}),
     ...(spec.stopSignal === '' ? {} : { StopSignal: spec.stopSignal }),
     StopTimeout: stopGraceSeconds(task),
@@ -146,6 +147,25 @@ function hostConfig(
       : { SecurityOpt: [...securityOptions(spec.privileges), ...engineSecurityOptions(spec.host)] }),
     RestartPolicy: { Name: 'no' },
     ...(task.oneOff !== undefined && spec.tty && { ConsoleSize: [task.oneOff.rows, task.oneOff.columns] }),
+  }
+}
+
+/** One empty word stands for Compose's `entrypoint: []`, which clears the image's entrypoint but keeps its command. */
+function entrypointOf({ serviceAnnotations }: Task, { command }: ContainerSpec): readonly string[] {
+  return isComposeService(serviceAnnotations) && command.length === 1 && command[0] === '' ? [] : command
+}
+
+/**
+ * Labels by which programs with the Docker socket, such as Traefik, find a project's services. Compose itself leaves
+ * these containers alone, because they lack its `config-hash` label.
+ */
+function composeLabels({ serviceAnnotations, oneOff }: Task): Readonly<Record<string, string>> {
+  const service = serviceAnnotations?.labels[COMPOSE_SERVICE_LABEL]
+  if (service === undefined) return {}
+  return {
+    'com.docker.compose.project': stackOf(serviceAnnotations) ?? '',
+    'com.docker.compose.service': service,
+    'com.docker.compose.oneoff': oneOff === undefined ? 'False' : 'True',
   }
 }
 

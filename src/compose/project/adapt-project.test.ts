@@ -413,6 +413,11 @@ test('a "$" that cuts a value of env_file gives a warning, as under Compose', as
   ])
 })
 
+test('an empty entrypoint survives the conversion, as one empty word', async () => {
+  for (const text of ['[]', '""']) assert.deepEqual(webOf(await adapt(web(`entrypoint: ${text}`))).entrypoint, [''])
+  assert.equal(webOf(await adapt(web('entrypoint: null'))).entrypoint, undefined)
+})
+
 test('braces in variables stay text, unless they name the fields of a task', async () => {
   const project = await adapt(web('environment: {A: "{{ name }}", B: "{{.Node.ID}}", C: "{{.Values.Node.x}}"}'))
   assert.deepEqual(webOf(project).environment, {

@@ -120,7 +120,7 @@ export function withComposeDefaults(model: StackModel, mayChange: (name: string)
       mayOverlap(given, hasDependents) && !isJob && !hasSidecars(model, name) ? withStartFirst(reachable) : reachable
     if (!mayChange(name)) return service
     const labels = { ...service.deploy?.labels, [COMPOSE_SERVICE_LABEL]: name }
-    const labelled = { ...service, deploy: { ...service.deploy, labels } }
+    const labelled = { ...withClearedEntrypoint(service), deploy: { ...service.deploy, labels } }
     if (isJobOrScheduled(service)) return labelled
     if (isJob) return asJob(labelled)
     const mayFinish = service.restart === undefined && service.deploy?.restart_policy === undefined
@@ -128,6 +128,11 @@ export function withComposeDefaults(model: StackModel, mayChange: (name: string)
       ? { ...labelled, restart: 'on-failure' }
       : labelled
   })
+}
+
+/** A service's spec cannot tell an empty entrypoint from none, so `entrypoint: []` becomes one empty word. */
+function withClearedEntrypoint(service: ServiceModel): ServiceModel {
+  return service.entrypoint?.length === 0 ? { ...service, entrypoint: [''] } : service
 }
 
 /** Jobs and scheduled services exist only in a cluster, so Compose's restart behaviour does not apply to them. */
