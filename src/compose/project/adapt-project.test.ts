@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { truncateSync } from 'node:fs'
+import { chmodSync, truncateSync } from 'node:fs'
 import { join, win32 } from 'node:path'
 import { test } from 'node:test'
 import { ProjectFolder, type ProjectFiles } from '../../../test/support/project-folder.ts'
@@ -411,6 +411,37 @@ test('a "$" that cuts a value of env_file gives a warning, as under Compose', as
   assert.deepEqual(model.warnings, [
     'app.env:1:1: the value of P has a variable that is not set and counts as empty; single quotes keep a "$"',
   ])
+})
+
+test("a command's text is split as Compose does, with a warning where that drops a part", async () => {
+  const split = async (text: string) => {
+    const project = await adapt(web(`command: ${JSON.stringify(text)}`))
+    return [webOf(project).command?.join('|'), project.model.warnings.map(line => /"(.*)"/.exec(line)?.[1]).join()]
+  }
+  assert.deepEqual(await split('kong up && kong finish'), ['kong|up', '&&'])
+  assert.deepEqual(await split('a b; c'), ['a|b', ';'])
+  assert.deepEqual(await split('a 2>&1'), ['a', '2>&'])
+  assert.deepEqual(await split('a b;\n'), ['a|b', ''])
+  assert.deepEqual(await split('a "&&" \\; --url=/?x=1&y=2'), ['a|&&|;|--url=/?x=1&y=2', ''])
+  assert.deepEqual(await split('a --channel #news\n  # a comment\n  -v'), ['a|--channel|#news|-v', ''])
+})
+
+test('an unknown option of a mount has no effect, as under Compose, and gets a warning', async () => {
+  const project = await adapt(`{services: {web: {image: x, volumes: ["data:/d:roz"]}}, volumes: {data: {}}}`)
+  assert.deepEqual(webOf(project).volumes, [{ type: 'volume', source: 'data', target: '/d' }])
+  assert.match(project.model.warnings.join(), /"roz" is not known, and has no effect/)
+})
+
+test('a script that is a config stays executable', async () => {
+  const files = ['run', 'plain', 'sourced']
+  const configs = Object.fromEntries(files.map(name => [name, { file: name }]))
+  const compose = JSON.stringify({ services: { web: { image: 'x', configs: files } }, configs })
+  using folder = new ProjectFolder({ 'compose.yaml': compose, run: '#!/bin/sh', plain: 'text', sourced: '#!/bin/sh' })
+  for (const name of ['run', 'plain']) chmodSync(join(folder.path, name), 0o755)
+  assert.deepEqual(
+    webOf(await adaptFolder(folder)).configs?.map(({ mode }) => mode),
+    [0o555, undefined, undefined],
+  )
 })
 
 test('an empty entrypoint survives the conversion, as one empty word', async () => {

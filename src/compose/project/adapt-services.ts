@@ -1,9 +1,10 @@
+import { statSync } from 'node:fs'
 import { posix } from 'node:path'
 import { COMPOSE_SERVICE_LABEL } from '../../api/swarm/stack.ts'
 import { HTTP_KEY } from '../http-labels.ts'
 import { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
-import type { StackModel, VolumeModel } from '../model.ts'
+import type { ConfigModel, StackModel, VolumeModel } from '../model.ts'
 import { withAlias } from './adapt-networks.ts'
 import { reporterAt } from './reporter.ts'
 import { mapServices } from './map-services.ts'
@@ -120,7 +121,10 @@ export function withComposeDefaults(model: StackModel, mayChange: (name: string)
       mayOverlap(given, hasDependents) && !isJob && !hasSidecars(model, name) ? withStartFirst(reachable) : reachable
     if (!mayChange(name)) return service
     const labels = { ...service.deploy?.labels, [COMPOSE_SERVICE_LABEL]: name }
-    const labelled = { ...withClearedEntrypoint(service), deploy: { ...service.deploy, labels } }
+    const labelled = {
+      ...withExecutableScripts(withClearedEntrypoint(service), model),
+      deploy: { ...service.deploy, labels },
+    }
     if (isJobOrScheduled(service)) return labelled
     if (isJob) return asJob(labelled)
     const mayFinish = service.restart === undefined && service.deploy?.restart_policy === undefined
@@ -133,6 +137,20 @@ export function withComposeDefaults(model: StackModel, mayChange: (name: string)
 /** A service's spec cannot tell an empty entrypoint from none, so `entrypoint: []` becomes one empty word. */
 function withClearedEntrypoint(service: ServiceModel): ServiceModel {
   return service.entrypoint?.length === 0 ? { ...service, entrypoint: [''] } : service
+}
+
+/** Compose mounts the file of a config or a secret itself, so a script stays executable. */
+function withExecutableScripts(service: ServiceModel, model: StackModel): ServiceModel {
+  const referencesOf = (kind: 'configs' | 'secrets'): ServiceModel =>
+    service[kind] === undefined
+      ? {}
+      : { [kind]: service[kind].map(use => (isScript(model[kind][use.source ?? '']) ? { mode: 0o555, ...use } : use)) }
+  return { ...service, ...referencesOf('configs'), ...referencesOf('secrets') }
+}
+
+function isScript({ file, data }: Pick<ConfigModel, 'file' | 'data'> = {}): boolean {
+  if (file === undefined || Buffer.from(data?.subarray(0, 2) ?? []).toString() !== '#!') return false
+  return process.platform === 'win32' || ((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o100) !== 0
 }
 
 /** Jobs and scheduled services exist only in a cluster, so Compose's restart behaviour does not apply to them. */

@@ -16,7 +16,7 @@ import { localPath } from './mounts.ts'
 import { size, text, integer, yesNo } from './scalars.ts'
 import { service, type ServiceSource } from './service-keys.ts'
 import { nullable, composeOnly, type Shape } from './shape.ts'
-import { command } from './words.ts'
+import { clientCommand } from './words.ts'
 
 export interface IncludeSource {
   readonly path?: Texts
@@ -139,7 +139,7 @@ const secretOrConfig = {
 const secret: Shape<SecretModel> = externalOr<Omit<SecretModel, 'data'>>({
   ...secretOrConfig,
   environment: composeOnly(text),
-  'x-command': command,
+  'x-command': clientCommand,
   driver: text,
   driver_opts: options,
 })

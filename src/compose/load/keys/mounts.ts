@@ -132,10 +132,10 @@ function mountOptions(tree: ScalarTree, options: readonly string[], path: KeyPat
     else if (PROPAGATIONS.includes(option)) result = { ...result, bind: { ...result.bind, propagation: option } }
     else if (option === 'z' || option === 'Z') result = { ...result, bind: { ...result.bind, selinux: option } }
     else if (!['cached', 'delegated', 'consistent'].includes(option))
-      reader.warnOrFault(
+      reader.warn(
         tree.place,
         path,
-        `the option "${option}" is not known; there are ro, rw, nocopy, z, Z and rshared`,
+        `the option "${option}" is not known, and has no effect; there are ro, rw, nocopy, z, Z and rshared`,
       )
   }
   return result
