@@ -16,6 +16,11 @@ timed() {
   time { "${@:2}" >/dev/null 2>&1 && sync; }
 }
 
+# Prints the id of a new backup. Unless one is named, a restore keeps the volume's present data.
+new_backup() {
+  $shoal backup create | sed -n 's/.* as backup \([0-9a-f]*\) .*/\1/p'
+}
+
 deploy_app() {
   bash deploy/examples/image.sh "$home/busybox.tar"
   docker import "$home/busybox.tar" busybox >/dev/null
@@ -38,9 +43,10 @@ files() {
     timed "restic backup, $round" restic --cache-dir "$home/cache" -r "$home/plain" backup "$data"
     timed "shoal backup, $round" $shoal backup create
   done
+  id=$(new_backup)
   $shoal stack rm --detach=false app >/dev/null
   timed 'restic restore' restic --cache-dir "$home/cache" -r "$home/plain" restore latest --target "$home/out"
-  timed 'shoal restore' $shoal backup restore --stack app --yes
+  timed 'shoal restore' $shoal backup restore --stack app --yes --backup "$id"
   grep VmHWM "/proc/$(cat "$home/shoal.pid")/status"
 }
 
@@ -52,8 +58,9 @@ speed() {
   timed 'restic restore' restic --no-cache -r "$home/plain" restore latest --target "$home/out"
   rm -rf "$home/plain" "$home/out"
   timed 'shoal backup' $shoal backup create
+  id=$(new_backup)
   $shoal stack rm --detach=false app >/dev/null
-  timed 'shoal restore' $shoal backup restore --stack app --yes
+  timed 'shoal restore' $shoal backup restore --stack app --yes --backup "$id"
   grep VmHWM "/proc/$(cat "$home/shoal.pid")/status"
 }
 
