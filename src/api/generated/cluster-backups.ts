@@ -289,8 +289,10 @@ export interface ListBackupsRequest {
   readonly settings: string
 }
 
+/** warnings: why backups may be missing from the list. */
 export interface BackupEntries {
   readonly entries: readonly BackupEntry[]
+  readonly warnings: readonly string[]
 }
 
 /** names: of local volumes. The answer has those of tests that are over. */

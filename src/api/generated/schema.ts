@@ -3513,6 +3513,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "BackupEntry",
          "id": 1
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
         }
        }
       },

@@ -109,7 +109,8 @@ function repositoryRoutes(call: CallManager): readonly RuledRoute[] {
     }),
     ruledRoute('POST', '/shoal/cluster-backups/search', ADMIN, async request => {
       const { Settings: settings = '' } = await bodyOf(request, 'search')
-      return json((await call(CLUSTER_BACKUPS_RPC.list, { settings }, request.signal)).entries.map(entryJson))
+      const { entries, warnings } = await call(CLUSTER_BACKUPS_RPC.list, { settings }, request.signal)
+      return json(entries.map(entry => ({ ...entryJson(entry), ...(warnings.length > 0 && { Warnings: warnings }) })))
     }),
     ruledRoute('POST', '/shoal/cluster-backups/plan', ADMIN, async request =>
       json(linesJson(await call(CLUSTER_BACKUPS_RPC.planRestore, await orderOf(request, 'restore'), request.signal))),

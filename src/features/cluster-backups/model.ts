@@ -158,6 +158,8 @@ export interface BackupEntryJson {
   readonly Stacks: readonly string[]
   readonly Size: number
   readonly Failures: number
+  /** Why the list that has this backup may lack others. */
+  readonly Warnings?: readonly string[]
 }
 
 export interface StackProtectionJson {

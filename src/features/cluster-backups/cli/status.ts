@@ -2,7 +2,7 @@ import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { printableLine } from '../../../base/text/printable.ts'
-import { print } from '../../../cli/cli-context.ts'
+import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text } from '../../../cli/command/flag.ts'
 import { INSPECT_FORMAT_HELP, renderObject } from '../../../cli/output/format.ts'
@@ -76,6 +76,7 @@ export const BACKUP_LS = command({
   run: async (context, { words: [file], flags }) => {
     const Settings = file === undefined ? undefined : await readSettingsFile(context, file)
     const entries = await context.api().post(`${BACKUPS_PATH}/search`, { Settings })
+    for (const warning of entries[0]?.Warnings ?? []) printError(context, `Warning: ${printableLine(warning)}`)
     const rows = entries.map(({ ID, Time, Reason, Whole, Stacks, Failures, Size, Cluster }) => ({
       ID: shortId(ID),
       Time: timeText(Date.parse(Time)),

@@ -138,9 +138,12 @@ function planRpcs(
     unaryRpc(overview, MANAGER_READ, () =>
       overviewOf(store.view(), work().runner, inventories?.() ?? NO_INVENTORIES, clock.nowMs()),
     ),
-    slowRpc(list, async ({ settings }, signal) => ({
-      entries: (await link.open(store.view(), settings, signal).ask('list')).entries,
-    })),
+    slowRpc(list, async ({ settings }, signal) => {
+      const { entries, warnings } = await link.open(store.view(), settings, signal).ask('list')
+      // An empty answer would say that there is no backup.
+      if (entries.length === 0 && warnings.length > 0) throw backupError(warnings.join('; '))
+      return { entries, warnings }
+    }),
   ]
 }
 
