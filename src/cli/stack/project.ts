@@ -24,7 +24,7 @@ const HASH_LENGTH = 24
 
 export interface ReadOptions extends Pick<
   ProjectOptions,
-  'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies'
+  'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies' | 'emptyFolders'
 > {
   /** The folder of the first Compose file. */
   readonly folder: string
@@ -53,6 +53,7 @@ export async function readProject(
     deployedVolumes,
     deployedPaths,
     deployedCopies,
+    emptyFolders,
     info,
   }: ReadOptions,
 ): Promise<Project> {
@@ -74,6 +75,7 @@ export async function readProject(
     deployedVolumes,
     deployedPaths,
     deployedCopies,
+    emptyFolders,
     ...(usesStackSemantics !== true && { sops }),
   }
   const project = await sops.run(() => adaptProject(model, options))

@@ -17,6 +17,8 @@ import { keptVolumeKey, withImageVolumes, withStartFirst } from '../../compose/p
 import type { HostNodes } from '../../compose/project/host-data.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
 import { hasDockerSocket, hostPathsOf } from '../../compose/project/ties.ts'
+import { MISSING_FOLDER } from '../../compose/project/relative-mounts.ts'
+import type { DeployedCopies } from '../../compose/project/written-mounts.ts'
 import type { ClusterBuildOptions } from '../../features/pushed-images/cli/build-in-cluster.ts'
 import type { StoredImage } from '../../features/pushed-images/cli/stored-image.ts'
 import type { RemovedServicesJson } from '../../features/removed-services/model.ts'
@@ -211,7 +213,12 @@ export async function readDeployedConstraints(
   running: readonly Service[],
   removed: RemovedServicesJson,
   mayMove = false,
-): Promise<Pick<ProjectOptions, 'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies'>> {
+): Promise<
+  Pick<
+    ProjectOptions,
+    'hostNodes' | 'unchanged' | 'deployedVolumes' | 'deployedPaths' | 'deployedCopies' | 'emptyFolders'
+  >
+> {
   const deployedPaths = running.flatMap(({ Spec }) => writableHostPaths(Spec))
   const needsNodes =
     deployedPaths.length > 0 ||
@@ -222,17 +229,20 @@ export async function readDeployedConstraints(
   ])
   const mounts = running.flatMap(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
   const deployedVolumes = new Set(mounts.map(({ Source = '' }) => nameInStack(stack, Source)))
-  const copiesOf = ({ Spec }: Service): readonly string[] =>
-    (Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Target = '' }) =>
-      Type === 'image' ? Target : [],
-    )
-  const deployedCopies = new Map(running.map(service => [nameInFile(stack, service), copiesOf(service)]))
+  const copiesNamed = (part: string): DeployedCopies => {
+    const targetsOf = ({ Spec }: Service): readonly string[] =>
+      (Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source = '', Target = '' }) =>
+        Type === 'image' && Source.includes(part) ? Target : [],
+      )
+    return new Map(running.map(service => [nameInFile(stack, service), targetsOf(service)]))
+  }
   return {
     unchanged,
     hostNodes: hostNodes && { ...hostNodes, mayMove },
     deployedVolumes,
     deployedPaths,
-    deployedCopies,
+    deployedCopies: copiesNamed(''),
+    emptyFolders: copiesNamed(MISSING_FOLDER),
   }
 }
 

@@ -293,6 +293,20 @@ test('a data folder that the deployed stack writes stays a bind mount on its nod
   for (const path of ['data/pg2', '..']) assert.equal((await deployedAt(join(folder.path, path))).data.length, 2, path)
 })
 
+test('a missing read-only folder is mounted empty, unless that would take files from a deployed service', async () => {
+  const compose = mounting('./conf.d:/etc/conf.d:ro')
+  for (const emptyFolders of [new Map<string, string[]>(), new Map([['web', ['/etc/conf.d']]])]) {
+    const { folders, warnings } = await adapt(compose, {}, { emptyFolders })
+    assert.deepEqual(
+      folders.map(({ entries }) => entries.map(({ type }) => type)),
+      [['directory']],
+    )
+    assert.match(warnings.join(), /\.\/conf\.d does not exist, so an empty folder is mounted/)
+  }
+  assert.match(await refusal(compose, {}, { emptyFolders: new Map([['web', []]]) }), /does not exist .*create it/)
+  assert.match(await refusal(mounting('./settings.json:/s:ro')), /does not exist .*create it/)
+})
+
 test('a missing source, a dangling link and a huge source are refused', async () => {
   assert.match(await refusal(mounting('./a.conf:/etc/a.conf')), /:1:\d+: .*\.\/a\.conf does not exist/)
   assert.match(await refusal(mounting('./a:/a:ro'), { a: { link: 'b' } }), /symbolic link to nothing/)

@@ -35,6 +35,8 @@ export interface ProjectOptions extends ClusterFacts {
   /** The host paths that the deployed stack writes. */
   readonly deployedPaths?: readonly string[] | undefined
   readonly deployedCopies?: DeployedCopies | undefined
+  /** The copies that stand for a missing folder. No other mount of a deployed service may become empty. */
+  readonly emptyFolders?: DeployedCopies | undefined
 }
 export interface Project {
   readonly stack: string

@@ -6,7 +6,7 @@ import type { StackModel } from '../model.ts'
 import type { Reporter } from './reporter.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
 import { slug } from './names.ts'
-import { isDataFile, isWritten } from './written-mounts.ts'
+import { isDataFile, isWritten, kindOf } from './written-mounts.ts'
 
 export interface MountRules {
   /** The folder of the first Compose file. */
@@ -21,6 +21,8 @@ export interface MountRules {
   /** The folders that are sent although they lack `:ro`. */
   readonly copies: ReadonlySet<string>
 }
+/** The start of the image's name for a missing folder. */
+export const MISSING_FOLDER = 'missing-folder'
 /** A source that a service keeps data in. */
 export interface WrittenSource {
   readonly service: string
@@ -38,6 +40,8 @@ export interface Shipment {
 }
 
 const MISSING = 'does not exist'
+/** A name with an extension, except that of folders such as `conf.d`, or one like `Caddyfile`. */
+const FILE_NAME = /\.(?!d$)[a-z]\w*$|file$/i
 const NODE_PATH_HINT = 'or give an absolute path that the nodes have'
 
 /** The sources of the relative mounts without `:ro`. @param writes selects those that count as written */
@@ -86,6 +90,23 @@ export function decideMount(
     reporter.fault([], `${shown} cannot be read (${messageOf(error)}): ${remedy}`)
   }
   return undefined
+}
+
+/**
+ * An empty folder in place of a missing read-only source, as Compose creates one.
+ * @returns undefined if the source exists, looks like a file, or must exist by `create_host_path`
+ */
+export function emptyShipment(mount: MountModel, rules: MountRules, reporter: Reporter): Shipment | undefined {
+  const { source = '', target = '', relative, bind } = mount
+  if (relative === undefined || rules.usesStackSemantics === true || bind?.create_host_path === false) return undefined
+  if (mount.read_only !== true || FILE_NAME.test(target) || FILE_NAME.test(source)) return undefined
+  const isWrittenBy = (other: WrittenSource): boolean =>
+    isWithin(other.source, source) || isWithin(source, other.source)
+  if (kindOf(source) !== 'missing' || rules.written.some(isWrittenBy)) return undefined
+  if (lstatSync(source, { throwIfNoEntry: false }) !== undefined) return undefined
+  reporter.warn([], `${relative.path} ${MISSING}, so an empty folder is mounted, as under Compose`)
+  const folder = { name: '', type: 'directory', size: 0, mtimeMs: 0, mode: 0o755, uid: 0, gid: 0 } as const
+  return { path: MISSING_FOLDER, source, tree: { entries: [folder], skipped: [] } }
 }
 
 /** Sends a read-only mount if possible. Other mounts stay unchanged, and the conversion warns about them. */

@@ -14,7 +14,8 @@ import { reporterAt, type Reporter } from './reporter.ts'
 import { withConstraint } from './host-data.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
 import { nameForPath } from './names.ts'
-import { decideMount, type MountRules, type Shipment, type WrittenSource } from './relative-mounts.ts'
+import { decideMount, emptyShipment, type MountRules, type Shipment, type WrittenSource } from './relative-mounts.ts'
+import type { DeployedCopies } from './written-mounts.ts'
 
 const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
@@ -45,6 +46,7 @@ export interface ShipOptions extends Omit<MountRules, 'mayBind' | 'written'> {
   readonly stack: string
   /** The id of the only node, if that is this computer. */
   readonly localNode?: string | undefined
+  readonly emptyFolders?: DeployedCopies | undefined
   /** Absent: encrypted files are sent as they are. */
   readonly sops?: SopsFiles | undefined
 }
@@ -103,7 +105,9 @@ export class MountShipper {
     for (const [at, mount] of service.volumes.entries()) {
       const path = ['services', name, 'volumes', at]
       const reporter = reporterAt(model, this.#faults, path)
-      const decided = decideMount(mount, rules, reporter)
+      const mayBeEmpty = this.#options.emptyFolders?.get(name)?.includes(mount.target ?? '') ?? true
+      const decided =
+        (mayBeEmpty ? emptyShipment(mount, rules, reporter) : undefined) ?? decideMount(mount, rules, reporter)
       if (decided === 'keep') volumes.set(at, mount)
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount
