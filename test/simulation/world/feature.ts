@@ -9,7 +9,7 @@ import type { ManagerIo } from '../../../src/features/manager.ts'
 import type { Container, ContainerEvent } from './container.ts'
 import type { Daemon, Host } from './host.ts'
 import type { ServiceFile, StackFile } from './stack-file.ts'
-import type { Draft } from './story.ts'
+import type { Draft, Story } from './story.ts'
 import type { World } from './world.ts'
 
 export interface WorldFeature<Watcher extends Observer = Observer> {
@@ -18,8 +18,14 @@ export interface WorldFeature<Watcher extends Observer = Observer> {
   readonly share: number
   /** In place of a share: each n-th seed has it. The stories of the other seeds then do not depend on it. */
   readonly inEveryNthSeed?: number
-  /** Its seeds have three managers, a worker, and no other features than these. */
+  /** Its seeds have no other features than these. */
   readonly onlyWith?: readonly string[]
+  /** Its seeds have these features, whatever their share. */
+  readonly alwaysWith?: readonly string[]
+  /** Its seeds draw at most this many steps, if they would take too long otherwise. */
+  readonly stepsMax?: number
+  /** The clusters of its seeds, one of which is drawn. */
+  readonly clusters?: readonly Pick<Story, 'managers' | 'workers'>[]
   /** Its seeds mostly have three managers, and others mostly one, which takes half the time. */
   readonly wantsManagers?: true
   /** The features of the manager that it exercises. */
@@ -36,6 +42,8 @@ export interface ActionType<Args = unknown> {
   readonly kind: string
   /** How often it is drawn, relative to the others. */
   readonly weight: number
+  /** A story of its feature that has not drawn it gets it at a random place. */
+  readonly isCertain?: true
   /** Undefined if the story so far gives it nothing to act on. */
   draw(draft: Draft): Args | undefined
   /** The command as a user would type it, or the fault in words. */
@@ -74,6 +82,8 @@ export interface Observer {
   onContainer?(container: Container, event: ContainerEvent): void
   /** A node has received a secret, a config or a network's table. */
   onProvide?(host: Host, dependency: Dependency): void
+  /** Ends what would keep the cluster from coming to rest. */
+  afterSteps?(): Promise<void>
   /** Asked every few seconds after the last step: what the cluster has yet to do. */
   pending?(): string | undefined
   /** Checks the cluster when nothing has been pending for some minutes. */
@@ -83,6 +93,8 @@ export interface Observer {
   /** Asked every few seconds after everything was removed: what is still there. */
   leftover?(): string | undefined
   atEnd?(): void
+  /** The story of a new cluster that succeeds this one. Only its steps are played. */
+  sequel?(): Story | undefined
 }
 
 /** A feature's steps in the life of a task on its node. They throw as those of a Controller do. */

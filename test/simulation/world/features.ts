@@ -2,6 +2,7 @@ import { ACCESS } from './access/feature.ts'
 import { ALERT_SETTINGS } from './alert-settings/feature.ts'
 import { BACKUPS } from './backups/feature.ts'
 import { CERTIFICATES } from './certificates/feature.ts'
+import { CLUSTER_BACKUPS } from './cluster-backups/feature.ts'
 import { CLUSTER_VOLUMES } from './cluster-volumes/feature.ts'
 import { COMPOSE } from './compose/feature.ts'
 import { DISASTERS } from './disasters/feature.ts'
@@ -57,6 +58,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   RELEASES,
   STARTS,
   GROUPS,
+  CLUSTER_BACKUPS,
   DISASTERS,
   DEPLOYERS,
   PREVIEWS,

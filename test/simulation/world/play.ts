@@ -2,6 +2,7 @@
 import { make } from '../../../src/api/codec/codec.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { EventCounts } from '../sim-events.ts'
+import { BACKUPS_RESTORE } from './backups/sim-repository.ts'
 import type { WorldFeature } from './feature.ts'
 import { typeOf, type Step, type Story } from './story.ts'
 import { World } from './world.ts'
@@ -34,10 +35,25 @@ export async function playStory(
   features: readonly WorldFeature[],
   options: PlayOptions,
 ): Promise<Outcome> {
-  const { only, untilMs = Infinity } = options
-  const world = new World(story, features, only)
+  const first = new World(story, features, options.only)
+  const outcome = await run(first, () => play(first, features), options)
+  const sequel = first.observers.map(observer => observer.sequel?.()).find(each => each !== undefined)
+  const { only = BACKUPS_RESTORE, untilMs = Infinity } = options
+  const isOver = outcome.failure !== undefined || outcome.endMs >= untilMs
+  if (sequel === undefined || isOver || ![BACKUPS_RESTORE, 'NoCrash'].includes(only)) return outcome
+  // The other invariants need the history of the lost cluster, such as the alerts that it has sent.
+  const next = new World(sequel, features, only, first)
+  const last = await run(next, () => next.clock.sleep(outcome.endMs).then(() => takeSteps(next, features)), options)
+  return { ...last, timeline: [...outcome.timeline, ...last.timeline] }
+}
+
+async function run(
+  world: World,
+  work: () => Promise<void>,
+  { only, untilMs = Infinity }: PlayOptions,
+): Promise<Outcome> {
   let isOver = false
-  void play(world, features)
+  void work()
     .catch((error: unknown) => fail(world, error))
     .finally(() => (isOver = true))
   await world.sim.clock.run(untilMs, () => isOver || world.failure !== undefined)
@@ -57,7 +73,7 @@ export async function playStory(
   return outcome
 }
 
-async function play(world: World, features: readonly WorldFeature[]): Promise<void> {
+async function takeSteps(world: World, features: readonly WorldFeature[]): Promise<void> {
   const { observers, clock } = world
   await startCluster(world)
   for (const observer of observers) await observer.setUp?.()
@@ -74,6 +90,12 @@ async function play(world: World, features: readonly WorldFeature[]): Promise<vo
       maxMs: SETTLE_MS_MAX,
     })
   world.log('faults and commands have ended')
+}
+
+async function play(world: World, features: readonly WorldFeature[]): Promise<void> {
+  const { observers } = world
+  await takeSteps(world, features)
+  for (const observer of observers) await observer.afterSteps?.()
   const ask = (question: 'pending' | 'leftover') => (): string | undefined =>
     observers.map(observer => observer[question]?.()).find(answer => answer !== undefined)
   await settle(world, ask('pending'), { quietMs: REST_MS, maxMs: SETTLE_MS_MAX })
@@ -87,9 +109,10 @@ async function play(world: World, features: readonly WorldFeature[]): Promise<vo
 
 async function startCluster(world: World): Promise<void> {
   const [founder, ...others] = world.hosts
+  const endMs = world.nowMs + SETTLE_MS_MAX
   const until = async (isTrue: () => boolean): Promise<void> => {
     for (; !isTrue(); await world.clock.sleep(250))
-      if (world.nowMs > SETTLE_MS_MAX) throw new Error('the cluster failed to start')
+      if (world.nowMs > endMs) throw new Error('the cluster failed to start')
   }
   founder?.start()
   await until(() => world.leader !== undefined)

@@ -10,6 +10,8 @@ export interface Story {
   readonly seed: number
   readonly managers: number
   readonly workers: number
+  /** How many hosts a lost cluster had, whose names are not used again. */
+  readonly hostsBefore?: number
   readonly steps: readonly Step[]
   /** The names of the features that it was drawn with. */
   readonly features?: readonly string[]
@@ -28,8 +30,8 @@ const ACTION_SHARE = 0.7
 /** Keeps the story's random numbers apart from those of the timing. */
 const STORY_SALT = 0x5bd1e995
 
-export function hostNames({ managers, workers }: Pick<Story, 'managers' | 'workers'>): readonly string[] {
-  return Array.from({ length: managers + workers }, (_, at) => `h${at + 1}`)
+export function hostNames({ managers, workers, hostsBefore = 0 }: Omit<Story, 'seed' | 'steps'>): readonly string[] {
+  return Array.from({ length: managers + workers }, (_, at) => `h${hostsBefore + at + 1}`)
 }
 
 /** What the users know while a story is drawn: their files, but not what the cluster made of them. */
@@ -97,23 +99,30 @@ export function drawStory(seed: number, all: readonly WorldFeature[]): Story {
     nth === undefined ? dice.chance(share) : seed % nth === 0,
   )
   const sole = drawn.find(({ onlyWith }) => onlyWith !== undefined)
-  const features = drawn.filter(each => each === sole || (sole?.onlyWith?.includes(each.name) ?? true))
+  const features = all
+    .filter(each => drawn.includes(each) || sole?.alwaysWith?.includes(each.name))
+    .filter(each => each === sole || (sole?.onlyWith?.includes(each.name) ?? true))
   const hosts =
-    sole !== undefined
-      ? { managers: 3, workers: 1 }
-      : dice.chance(features.some(({ wantsManagers }) => wantsManagers) ? 0.7 : 0.14)
-        ? { managers: 3, workers: dice.between(0, 1) }
-        : { managers: 1, workers: dice.between(0, 3) }
+    (sole?.clusters && dice.pick(sole.clusters)) ??
+    (dice.chance(features.some(({ wantsManagers }) => wantsManagers) ? 0.7 : 0.14)
+      ? { managers: 3, workers: dice.between(0, 1) }
+      : { managers: 1, workers: dice.between(0, 3) })
   const draft = new Draft(dice, hostNames(hosts), features)
   const [deploy, ...others] = features.flatMap(({ actions = [] }) => actions)
   assert(deploy !== undefined)
   const types = [deploy, ...others.filter(() => dice.chance(ACTION_SHARE))]
-  const [count, pauseMsMax] = [dice.between(3, STEPS_MAX), dice.wide(5_000, 120_000)]
+  const [count, pauseMsMax] = [dice.between(3, sole?.stepsMax ?? STEPS_MAX), dice.wide(5_000, 120_000)]
   while (draft.steps.length < count) {
     const type = (draft.steps.length === 0 ? undefined : dice.weighted(types, ({ weight }) => weight)) ?? deploy
     const args = type.draw(draft)
     const afterMs = dice.chance(0.15) ? dice.between(0, 50) : dice.wide(300, pauseMsMax)
     if (args !== undefined) draft.steps.push({ afterMs, kind: type.kind, args })
+  }
+  for (const type of others.filter(
+    ({ isCertain, kind }) => isCertain && draft.steps.every(step => step.kind !== kind),
+  )) {
+    const step = { afterMs: dice.wide(300, pauseMsMax), kind: type.kind, args: type.draw(draft) }
+    draft.steps.splice(dice.between(1, draft.steps.length), 0, step)
   }
   return { seed, ...hosts, steps: draft.steps, features: features.map(({ name }) => name) }
 }

@@ -31,7 +31,7 @@ const START_WAIT_MS = 5_000
 const CALL_TIMEOUT_MS = 20_000
 
 /** After a fault, all nodes have their sessions again within this time, and the leader knows what has happened. */
-const RECOVERY_MS = 60_000
+export const RECOVERY_MS = 60_000
 /** The time for which the leader may not know of a container's change, in a cluster without faults. */
 export const REPORT_MS = 500
 
@@ -44,6 +44,8 @@ interface Outage {
 /** The hosts of one run, what has happened to them, and the ways to ask them. */
 export class World {
   readonly story: Story
+  /** The cluster that this one succeeds. */
+  readonly lost: World | undefined
   readonly sim: SimWorld
   /** The time of users and containers, which no fault stops. */
   readonly clock: Clock
@@ -69,13 +71,15 @@ export class World {
   #calmSinceMs = -Infinity
 
   /** @param only the invariant that may fail the run; by default all */
-  constructor(story: Story, features: readonly WorldFeature[], only?: string) {
+  constructor(story: Story, features: readonly WorldFeature[], only?: string, lost?: World) {
     const [simClock, random] = [new SimClock(), new SeededRandom(story.seed)]
     const clock = new ProcessClock(simClock)
     const faults = new FaultyNetwork({ clock, random })
     faults.faults = { lossRate: 0, delayMinMs: 1, delayMaxMs: 5 }
     const network = new MemoryNetwork({ clock })
-    this.sim = { clock: simClock, random, network, faults, clusterId: 'simulated', events: new SimEvents() }
+    const clusterId = lost === undefined ? 'simulated' : 'successor'
+    this.sim = { clock: simClock, random, network, faults, clusterId, events: lost?.sim.events ?? new SimEvents() }
+    this.lost = lost
     this.story = story
     this.clock = clock
     this.dice = new Dice(random)

@@ -1,6 +1,7 @@
 import type { OpenRepository } from '../../../../src/features/volumes/node/backup/repository.ts'
-import type { Backup } from '../../../../src/api/generated/backups.ts'
+import { parseBackupSettings } from '../../../../src/api/swarm/volume/backup-settings.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
+import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Daemon } from '../host.ts'
 import { ALERTS } from '../status/feature.ts'
@@ -8,95 +9,117 @@ import { Content } from '../volumes/content.ts'
 import type { DataModel } from '../volumes/data-model.ts'
 import { dataFolder, type MemoryDisk } from '../volumes/memory-disk.ts'
 import type { World } from '../world.ts'
+import { Archive, expiredBy, type Snapshot } from './archive.ts'
 
+export const BACKUPS_RESTORE = 'BackupsRestore'
+export const MAIN_ADDRESS = '/backups'
 const CALL_MS_MAX = 4_000
 
-/** Stands for restic, with one repository that all hosts reach. A restore permits exactly the data of its backup. */
+/** Stands for restic, with repositories that all hosts reach. A restore permits exactly the data of its backup. */
 export class SimRepository {
+  readonly archive = new Archive()
+  /** The names of the volumes that fail to save, as with a hook that fails. */
+  readonly unsavable = new Set<string>()
   /** A person has declared that a node with a volume is off. */
   isForced = false
+  /** Calls neither end nor fail. */
+  isStalled = false
   /** How often the cluster's state has been restored. */
   restores = 0
   readonly #world: World
   readonly #model: DataModel
-  /** With its contents by the name of their volume. */
-  readonly #backups = new Map<Backup, ReadonlyMap<string, Content | undefined>>()
-  /** By backup: the value of `restores` when it was made. */
-  readonly #makers = new Map<Backup, number>()
-  #outages = 0
+  readonly #outages = new Set<{ readonly address: string }>()
 
   constructor(world: World, model: DataModel) {
     this.#world = world
     this.#model = model
   }
 
-  async failFor(forMs: number): Promise<void> {
-    this.#outages++
+  async failFor(forMs: number, address = MAIN_ADDRESS): Promise<void> {
+    const outage = { address }
+    this.#outages.add(outage)
     await this.#world.clock.sleep(forMs)
-    this.#outages--
+    this.#outages.delete(outage)
+  }
+
+  /** Takes the time of one call. @throws ShoalError during an outage */
+  async reach(address: string, clock: Clock, signal: AbortSignal): Promise<void> {
+    do await clock.sleep(this.#world.dice.wide(100, CALL_MS_MAX), signal)
+    while (this.isStalled)
+    if ([...this.#outages].some(outage => outage.address === address)) throw failure('the repository does not answer')
   }
 
   /** @param write lets the running containers write */
   openFor({ clock }: Daemon, disk: MemoryDisk, write: () => void): OpenRepository {
-    const reach = async (signal: AbortSignal): Promise<void> => {
-      await clock.sleep(this.#world.dice.wide(100, CALL_MS_MAX), signal)
-      if (this.#outages > 0) throw new ShoalError('unavailable', 'backup-job-failed', 'the repository does not answer')
+    return settings => {
+      const { archive } = this
+      const address = parseBackupSettings(settings).repository
+      const reach = (signal: AbortSignal): Promise<void> => this.reach(address, clock, signal)
+      const listed = (): readonly Snapshot[] => archive.snapshots.filter(each => each.address === address)
+      return {
+        address,
+        save: async ({ labels, keep, kept = [], onProgress }, signal) => {
+          await reach(signal)
+          const volumes = labels.volumeIds.flatMap(id => this.#world.view.get('volume', id) ?? []).map(volumeName)
+          if (volumes.some(name => this.unsavable.has(name))) throw failure('its hook has failed')
+          const contents = new Map(volumes.map(name => [name, disk.contentIn(dataFolder(name))?.copy()]))
+          const taken = { atMs: clock.nowMs(), bytes: Number([...contents.values()].some(Boolean)), hasHoles: false }
+          const suffix = this.#world.dice.between(1, 1e9)
+          write()
+          onProgress(1, 1)
+          await reach(signal)
+          const id = archive.nextId + suffix
+          archive.allSnapshots.push({ ...labels, ...taken, id, volumes, address, contents, restores: this.restores })
+          this.#world.log(`  snapshot ${id.slice(0, 8)}: ${[...contents.values()].map(each => each?.title).join(', ')}`)
+          this.#world.count('volume: a backup is saved')
+          const series = listed().filter(each => each.series === labels.series)
+          this.forget(expiredBy(keep, series).filter(each => !kept.includes(each.id)))
+          return { id, atMs: taken.atMs, bytes: taken.bytes, addedBytes: 1, warning: '' }
+        },
+        find: async ({ volume, backupId }, signal) => {
+          await reach(signal)
+          const backups = listed()
+            .filter(({ id, volumes }) => id.startsWith(backupId) && (volume === '' || volumes.includes(volume)))
+            .map(each => ({ ...each, series: each.series.replace(/\/.*/, '') }))
+          return { backups, warnings: [] }
+        },
+        restore: async ({ id }, folders, signal, isTest) => {
+          await reach(signal)
+          if (archive.deleted.has(id)) throw failure(`there is no snapshot ${id}`)
+          for (const [name, folder] of folders) {
+            // The copy of a test has a history of its own.
+            const ofTest = new Content({ title: `a test of ${name}`, branch: 0, newest: 0 })
+            if (isTest) this.#restore(disk, '', folder, ofTest)
+            else this.#restore(disk, name, folder, this.contentOf(id, name)?.copy())
+          }
+        },
+      }
     }
-    return () => ({
-      address: '/backups',
-      save: async ({ labels, keep, onProgress }, signal) => {
-        await reach(signal)
-        const volumes = labels.volumeIds.flatMap(id => this.#world.view.get('volume', id) ?? []).map(volumeName)
-        const contents = new Map(volumes.map(name => [name, disk.contentIn(dataFolder(name))?.copy()]))
-        const backup = {
-          ...labels,
-          volumes,
-          id: String(this.#makers.size).padStart(8, '0') + this.#world.dice.between(1, 1e9),
-          atMs: clock.nowMs(),
-          bytes: 1,
-          hasHoles: false,
-        }
-        write()
-        onProgress(1, 1)
-        await reach(signal)
-        if (keep === 'last=1') this.#prune(labels.series)
-        this.#backups.set(backup, contents)
-        this.#makers.set(backup, this.restores)
-        this.#world.count('volume: a backup is saved')
-        return { ...backup, addedBytes: 1, warning: '' }
-      },
-      find: async ({ volume, backupId }, signal) => {
-        await reach(signal)
-        const backups = [...this.#backups.keys()].filter(
-          ({ id, volumes }) => id.startsWith(backupId) && (volume === '' || volumes.includes(volume)),
-        )
-        return { backups, warnings: [] }
-      },
-      restore: async (backup, folders, signal, isTest) => {
-        await reach(signal)
-        for (const [name, folder] of folders) {
-          // The copy of a test has a history of its own.
-          if (isTest) this.#restore(disk, '', folder, new Content({ title: `a test of ${name}`, branch: 0, newest: 0 }))
-          else this.#restore(disk, name, folder, this.#backups.get(backup)?.get(name)?.copy())
-        }
-      },
-    })
   }
 
   /** What a snapshot has of a volume. */
   contentOf(id: string, name: string): Content | undefined {
-    return [...this.#backups].find(([backup]) => backup.id === id)?.[1].get(name)
+    return this.archive.snapshot(id)?.contents.get(name)
   }
 
-  #prune(series: string): void {
-    for (const backup of [...this.#backups.keys()].filter(each => each.series === series)) {
-      this.#backups.delete(backup)
-      if (this.#makers.get(backup) !== this.restores)
-        this.#world.violate(
-          'BackupsRestore',
-          `a restored cluster prunes the original's backup of ${backup.volumes.join()}`,
-        )
+  forget(snapshots: readonly Snapshot[]): void {
+    const world = this.#world
+    for (const { id, address, volumes, restores, clusterId } of snapshots) {
+      this.archive.deleted.add(id)
+      world.log(`  snapshot ${id.slice(0, 8)} is deleted`)
+      world.count(`retention: a snapshot is deleted from ${address}`)
+      if (restores !== this.restores || clusterId !== world.sim.clusterId)
+        world.violate(BACKUPS_RESTORE, `a restored cluster prunes the original's backup of ${volumes.join()}`)
     }
+    this.checkListed()
+  }
+
+  /** Each backup that `shoal backup ls` lists must have its snapshots. */
+  checkListed(): void {
+    const { backups, deleted } = this.archive
+    for (const { entry } of backups)
+      for (const id of entry.snapshots.filter(each => deleted.has(each)))
+        this.#world.violate(BACKUPS_RESTORE, `backup ${entry.id} is listed without its snapshot ${id.slice(0, 8)}`)
   }
 
   #restore(disk: MemoryDisk, name: string, folder: string, chosen: Content | undefined): void {
@@ -108,4 +131,8 @@ export class SimRepository {
     chosen.isBackedUp = true
     disk.put(folder, chosen)
   }
+}
+
+function failure(message: string): ShoalError {
+  return new ShoalError('unavailable', 'backup-job-failed', message)
 }

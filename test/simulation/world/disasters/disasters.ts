@@ -127,9 +127,11 @@ async function restoreState(world: World, vault: Vault): Promise<void> {
 
 async function restoreStack(world: World, vault: Vault, between: () => Promise<void>): Promise<void> {
   const backupId = await carryOut(world, vault, { action: 'backup', stack: VAULT })
-  const [snapshot = ''] = vault.backups.find(({ entry }) => entry.id === backupId)?.entry.snapshots ?? []
   await between()
-  vault.expected = world.observerOf(VOLUMES).repository.contentOf(snapshot, VAULT_DATA)
+  vault.expected = world
+    .observerOf(VOLUMES)
+    .repository.archive.snapshotIn(backupId, VAULT_DATA)
+    ?.contents.get(VAULT_DATA)
   await carryOut(world, vault, { action: 'restore', stack: VAULT, backupId })
 }
 

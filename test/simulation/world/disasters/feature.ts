@@ -9,10 +9,10 @@ const invariant = 'BackupsRestore'
 
 export const DISASTERS: WorldFeature<Vault> = {
   name: 'disasters',
-  covers: ['cluster-backups'],
   share: 0,
   inEveryNthSeed: 13,
   onlyWith: ['stacks', 'updates', 'secrets'],
+  clusters: [{ managers: 3, workers: 1 }],
   actions: [
     // The key `volumes` makes the world run the nodes' side of volumes.
     action<{ readonly text: string; readonly volumes: true }>({

@@ -1,18 +1,10 @@
 import { make } from '../../../../src/api/codec/codec.ts'
-import type {
-  BackupEntry,
-  BackupManifest,
-  RepositoryAnswer,
-  RepositoryCall,
-} from '../../../../src/api/generated/cluster-backups.ts'
 import { CLUSTER_BACKUPS_RPC } from '../../../../src/api/generated/methods.ts'
 import type { Task, Volume } from '../../../../src/api/generated/objects.ts'
-import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { Limiter } from '../../../../src/base/async/limiter.ts'
 import { poll } from '../../../../src/base/async/poll.ts'
 import { streamOf, type RpcMethod } from '../../../../src/base/rpc.ts'
-import { testStackOf } from '../../../../src/features/cluster-backups/model.ts'
-import { serveRepositoryCalls, type AnswerCall } from '../../../../src/features/cluster-backups/node/feature.ts'
+import { CLUSTER_SETTINGS, serveRepository } from '../backups/repository-calls.ts'
 import type { Observer, TaskHooks } from '../feature.ts'
 import type { Daemon, Host } from '../host.ts'
 import type { Container } from '../container.ts'
@@ -26,14 +18,12 @@ import { World } from '../world.ts'
 export const VAULT = 'vault'
 export const VAULT_DATA = 'vault_data'
 const VAULT_DB = 'vault_db'
-const VAULT_SETTINGS = 'RESTIC_REPOSITORY=/backups\nRESTIC_PASSWORD=passphrase\nSHOAL_STATE_KEY=0123456789abcdef\n'
 const WAIT_MS = 600_000
 
-/** A stack with one database, the repository of the cluster's backups, and the data that the database must find. */
+/** A stack with one database, and the data that the database must find. */
 export class Vault implements Observer {
   /** One operator deals with one disaster at a time. */
   readonly turns = new Limiter(1)
-  readonly backups: { readonly entry: BackupEntry; readonly manifest: BackupManifest | undefined }[] = []
   /** The data that the operator has asked for. Otherwise the database must start on its latest write. */
   expected: Content | undefined
   readonly #world: World
@@ -61,32 +51,18 @@ export class Vault implements Observer {
     await world.control().deployStack(make('ChangeStackRequest', { name: VAULT, content }))
     await this.ask(
       CLUSTER_BACKUPS_RPC.enable,
-      make('EnableBackupsRequest', { settings: VAULT_SETTINGS, schedule: '0 0 29 2 *', testSchedule: 'never' }),
+      make('EnableBackupsRequest', { settings: CLUSTER_SETTINGS, schedule: '0 0 29 2 *', testSchedule: 'never' }),
     )
   }
 
   onDaemon(daemon: Daemon): TaskHooks | undefined {
     if (!this.#isUsed) return undefined
-    const { host, dialer, clock } = daemon
-    const client = dialer.dial(host.manager.localAddress)
-    const answer: AnswerCall = async (call, signal) =>
-      clock.sleep(this.#world.dice.wide(100, 4_000), signal).then(() => this.#answer(call))
-    void serveRepositoryCalls(
-      { ...daemon, manager: () => (host.isManager ? client : undefined) },
-      answer,
-      new AbortController().signal,
-    )
-    return { admit: async task => this.#onStart(host, task) }
+    serveRepository(daemon, this.#world.observerOf(VOLUMES).repository)
+    return { admit: async task => this.#onStart(daemon.host, task) }
   }
 
   async cleanUp(): Promise<void> {
     if (this.#isUsed) await this.#world.call(CLUSTER_BACKUPS_RPC.disable, {})
-  }
-
-  leftover(): string | undefined {
-    return this.#world.view.list('volume').some(volume => testStackOf(volumeName(volume)))
-      ? 'a test has left a volume'
-      : undefined
   }
 
   /** Calls a method that streams one answer. */
@@ -133,13 +109,5 @@ export class Vault implements Observer {
     if (found !== undefined && found.title === this.expected?.title) this.expected = undefined
     else if (!isFirst && found?.isNewest !== true)
       this.violate(`the database starts on ${host.name} with ${found?.title ?? 'nothing'}, which nobody has asked for`)
-  }
-
-  #answer({ verb, entry = make('BackupEntry', {}), manifest }: RepositoryCall): Partial<RepositoryAnswer> {
-    if (verb === 'load') return { manifest: this.backups.find(each => each.entry.id === entry.id)?.manifest }
-    if (verb !== 'save') return { entries: this.backups.map(each => each.entry) }
-    const id = String(this.backups.length).padStart(8, '0')
-    this.backups.push({ entry: { ...entry, id }, manifest })
-    return { ids: [id] }
   }
 }
