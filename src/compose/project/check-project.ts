@@ -8,9 +8,10 @@ import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import { reporterAt, type Reporter } from './reporter.ts'
 import { keepsImageVolumes } from './adapt-services.ts'
+import { isUnconstrained } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { sharedNamespacesOf } from './shared-namespaces.ts'
-import { isGlobal } from './ties.ts'
+import { hostPathsOf, isGlobal } from './ties.ts'
 import { donorsOf } from './volumes-from.ts'
 
 /** Keys that belong to a network namespace, so that Docker refuses them for a container that joins another's. */
@@ -32,6 +33,7 @@ export function checkPortability(model: StackModel, root: string, cluster: Clust
     for (const donor of donorsOf(service)) checkSharing(model, service, donor, 'volumes_from', reporter)
     checkSecretReferences(service, reporter)
     if (cluster.localNode === undefined) checkPorts(service, reporter)
+    if (cluster.nodeCount > 1) checkHostNetwork(service, reporter)
   }
   if (cluster.localNode !== undefined) return
   for (const [name, { driver_opts: { o = '', device = '' } = {} }] of Object.entries(model.volumes))
@@ -88,6 +90,15 @@ function checkSecretReferences({ environment = {} }: ServiceModel, reporter: Rep
         `secrets are files, not variables: add "secrets: [${name}]" to the service, and read /run/secrets/${name}`,
       )
   }
+}
+
+/** Unlike a published port, a port in the host's network is open on one node only. */
+function checkHostNetwork(service: ServiceModel, reporter: Reporter): void {
+  if (service.network_mode === 'host' && isUnconstrained(service) && hostPathsOf(service).length === 0)
+    reporter.warn(
+      ['network_mode'],
+      'the service is reachable only on the node that runs it; the constraint node.hostname==NAME chooses that node',
+    )
 }
 
 function checkPorts({ ports = [] }: ServiceModel, reporter: Reporter): void {

@@ -42,6 +42,19 @@ test('a read-only host path or a device pins its services, and the plan names th
   ])
 })
 
+test("a service in the host's network gets a warning, unless its node is known", async () => {
+  const host = { network_mode: 'host' }
+  const { warnings } = await adapt({
+    proxy: host,
+    agent: { ...host, deploy: { mode: 'global' } },
+    tv: { ...host, ...MEDIA },
+  })
+  assert.deepEqual(
+    warnings.flatMap(line => /services\.(\w+)\.network_mode.* reachable only on the node/.exec(line)?.[1] ?? []),
+    ['proxy'],
+  )
+})
+
 test('what every node has ties nothing', async () => {
   const common = {
     devices: ['/dev/net/tun', '/dev/fuse', 'nvidia.com/gpu=all'],
