@@ -10,6 +10,8 @@ import { World } from './world.ts'
 const CHECK_MS = 5_000
 /** The longest wait in a story is two syncs and their rollbacks, each of which may stall for ten minutes. */
 const SETTLE_MS_MAX = 60 * 60_000
+/** A new cluster may be switched off for hours. */
+const SEQUEL_MS_MAX = 9 * 60 * 60_000
 const REMOVAL_MS_MAX = 5 * 60_000
 /** Long enough for the alert about a service below its replicas, which is due after two minutes. */
 const REST_MS = 200_000
@@ -87,7 +89,7 @@ async function takeSteps(world: World, features: readonly WorldFeature[]): Promi
   for (const step of running)
     await settle(world, () => (running.has(step) ? `${step.kind} has not ended` : undefined), {
       quietMs: 0,
-      maxMs: SETTLE_MS_MAX,
+      maxMs: world.lost === undefined ? SETTLE_MS_MAX : SEQUEL_MS_MAX,
     })
   world.log('faults and commands have ended')
 }
@@ -154,7 +156,8 @@ async function settle(
     if (open === undefined && world.nowMs - busyAtMs >= quietMs) return
     if (open === undefined) continue
     busyAtMs = world.nowMs
-    if (busyAtMs > endMs) return world.violate('Converges', `after ${maxMs / 60_000} minutes: ${open}`)
+    const invariant = world.lost === undefined ? 'Converges' : BACKUPS_RESTORE
+    if (busyAtMs > endMs) return world.violate(invariant, `after ${maxMs / 60_000} minutes: ${open}`)
   }
 }
 

@@ -22,12 +22,13 @@ export function tellFault(fault: Step | undefined): string {
 }
 
 /** Ends when both the fault and the work have. */
-export async function beside(world: World, fault: Step | undefined, work: () => Promise<unknown>): Promise<void> {
+export async function beside<T>(world: World, fault: Step | undefined, work: () => Promise<T>): Promise<T> {
   const inflict = async (step: Step): Promise<void> => {
     const type = typeOf(step, SOURCES)
     await world.clock.sleep(step.afterMs)
     world.log(type.tell(step.args))
     await type.run(world, step.args).catch(ignoreFailure)
   }
-  await Promise.all([fault && inflict(fault), work()])
+  const [, result] = await Promise.all([fault && inflict(fault), work()])
+  return result
 }

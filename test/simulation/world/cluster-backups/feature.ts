@@ -67,23 +67,25 @@ const RESTORE = action<StackRestore>({
 const OUTAGE = action<{
   readonly what: string
   readonly forMs: number
-  readonly down?: string
+  readonly isNodeOff?: true
   readonly volumes: true
 }>({
   kind: 'backup outage',
   weight: 3,
   draw: ({ dice }) => ({
     what: dice.pick([MAIN_ADDRESS, MAIN_ADDRESS, OWN_ADDRESS, INDEX]),
-    forMs: dice.between(20_000, 100_000),
-    ...(dice.chance(0.5) && { down: dice.pick(volumesOf('')) }),
+    forMs: dice.between(40_000, 100_000),
+    ...(dice.chance(0.6) && { isNodeOff: true }),
     volumes: true,
   }),
-  tell: ({ what, forMs, down }) =>
+  tell: ({ what, forMs, isNodeOff }) =>
     `${what === INDEX ? `the hook of ${what}` : `the repository ${what}`} fails for ${(forMs / 1000).toFixed(1)} s` +
-    (down === undefined ? '' : `, while the node of ${down} is off; shoal backup create`),
-  run: async (world, { what, forMs, down }) => {
+    (isNodeOff ? ', while a node with a volume is off; shoal backup create' : ''),
+  run: async (world, { what, forMs, isNodeOff }) => {
     const operator = operatorOf(world)
     const { repository } = operator
+    const isOffLeader = (name: string): boolean => world.view.volumesNamed(name)[0]?.nodeId !== world.leader?.name
+    const down = isNodeOff && volumesOf('').find(isOffLeader)
     const fail = async (): Promise<void> => {
       if (what !== INDEX) return repository.failFor(forMs, what)
       if (repository.unsavable.has(what)) return

@@ -31,9 +31,8 @@ export async function restoreEverything(world: World, operator: Operator, args: 
     await operator.enable(NEVER)
     await operator.carryOut({ action: 'backup' })
   }
-  let isDone = false
-  await beside(world, args.fault, async () => (isDone = (await operator.restore({ stack, backupId }))?.error === ''))
-  if (!isDone && args.fault !== undefined && (await operator.until(() => world.hasRecovered)))
+  const run = await beside(world, args.fault, () => operator.restore({ stack, backupId }))
+  if (run?.error !== '' && args.fault !== undefined && (await operator.until(() => world.hasRecovered)))
     await operator.restore({ stack, backupId })
   if (args.stalls) await stall(world, operator)
 }

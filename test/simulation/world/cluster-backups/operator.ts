@@ -66,6 +66,7 @@ export class Operator implements Observer {
     const world = this.#world
     const { dice } = world
     world.observerOf(ALERTS).noteCause()
+    // The nodes have joined by now.
     this.#unsettledAtMs = -Infinity
     if (world.lost !== undefined) return
     if (dice.chance(0.25)) this.repository.unsavable.add(INDEX)

@@ -41,9 +41,9 @@ export function checkPlan(world: World, request: Request, { volumes }: RestorePl
 }
 
 function whyWrong(world: World, request: Request, row: PlannedVolume): string | undefined {
-  const { name, step, data, newer } = row
+  const { name, step, data } = row
   const what = step === 'restore' ? `names ${titleOf(plannedData(world, row))}` : `says "${step}"`
-  world.log(`  the plan for ${name} ${what} (${data?.place} ${data?.id}); newer: ${newer.map(({ place }) => place)}`)
+  world.log(`  the plan for ${name} ${what}${data ? ` (${data.place} ${data.id || data.hostname})` : ''}`)
   world.count(`plan: ${step} ${data?.place ?? 'nothing'}`)
   // The restore of such a volume must fail, so that the user tries again.
   if (row.isLost && !world.hasRecovered) return undefined
@@ -89,7 +89,8 @@ function whyNoUndo(world: World, row: PlannedVolume, replaced: Replaced | undefi
   const hasLeft =
     world.view.get('node', replaced.nodeId)?.status?.state !== 'ready' ||
     world.view.volumesNamed(row.name)[0]?.nodeId !== replaced.nodeId
-  if (isExcused(BACKUPS_RESTORE, { 'An undo needs its node': hasLeft && row.reason !== '' })) return undefined
+  if (isExcused(BACKUPS_RESTORE, { 'After a move, an undo warns of lost writes': hasLeft && row.reason !== '' }))
+    return undefined
   return `although the restore that it undoes has replaced ${replaced.content.title}`
 }
 
