@@ -148,6 +148,8 @@ export interface LocalEngine extends Engine {
   readonly imageStore: ImageStore
   readonly imageCleaner: ImageCleaner
   readonly staleBindWarnings: () => readonly string[]
+  /** The host path that a bind of this source mounts, such as our own socket for Docker's. */
+  readonly bindSourceOf: (source: string) => string
   /** Deletes downloads that no pull uses. @returns the freed bytes */
   readonly pruneDownloads: () => Promise<number>
   /** The files that a layer may be in while it is pulled. */
@@ -209,6 +211,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       return container === undefined ? undefined : parts.health.suspend(container)
     },
     staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher, volumes.index),
+    bindSourceOf: source => parts.binds.actual(source),
     imageStore: images,
     imageCleaner,
     pruneDownloads: () => parts.downloads.prune(),

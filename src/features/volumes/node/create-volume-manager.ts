@@ -25,7 +25,7 @@ export interface VolumeManagerDeps extends Pick<
   VolumeHost,
   'nodeId' | 'kernel' | 'monitorPath' | 'port' | 'clock' | 'random' | 'logger'
 > {
-  readonly engine: VolumeHost['engine'] & Pick<LocalEngine, 'execs' | 'images'>
+  readonly engine: VolumeHost['engine'] & Pick<LocalEngine, 'execs' | 'images' | 'bindSourceOf'>
   readonly config: DaemonConfig
   readonly folderHost: Pick<VolumeHost, 'freezeLocks' | 'runFolder'>
   /** Returns the agent, which is created later because it depends on the VolumeManager. */
@@ -76,7 +76,7 @@ async function prepareNodeForTask(
   for (const { type, source } of mounts) if (type === 'bind') await requireAnswer(kernel.mounts, source)
   const bind = mounts.find(
     ({ type, source, bind }) =>
-      type === 'bind' && !bind?.createMountpoint && !source.includes('{{') && !existsSync(source),
+      type === 'bind' && !bind?.createMountpoint && !source.includes('{{') && !existsSync(engine.bindSourceOf(source)),
   )
   if (bind !== undefined) throw refuse(`the source of its bind mount, ${bind.source}, does not exist`)
   await images?.bring(task, signal)
