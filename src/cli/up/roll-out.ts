@@ -33,7 +33,7 @@ import { changedContext, reconnecting } from './connection.ts'
 import { volumesToFill, fillVolumes, withoutFilledVolumeNotes } from './fill-volumes.ts'
 import { namingWaits } from './observations.ts'
 import { readFolders, sendFolders, withFolderVersions, type FolderOptions } from './send-folders.ts'
-import { folderRisks, printFolders } from './show-folders.ts'
+import { folderRisks, printFolders, unsentFolders } from './show-folders.ts'
 import { formatPlan } from './show-plan.ts'
 import {
   planWhenIdle,
@@ -76,11 +76,13 @@ export interface Outcome extends WatchResult {
   readonly services: readonly string[]
   /** The names of the services that the files no longer have, and that were not removed. */
   readonly orphans: readonly string[]
+  /** The paths of the writable folders whose changes were not sent. */
+  readonly unsent?: readonly string[]
   readonly revision: number
   /** The revision was waited for, so what is stored for it is news. */
   readonly isWatched?: boolean
 }
-interface DeployResult extends PlanAndState {
+interface DeployResult extends PlanAndState, Pick<Outcome, 'unsent'> {
   /** The rollout to watch; absent if nothing was deployed and no earlier rollout is unfinished. */
   readonly rollout?: StackDeployment
   /** The backup that was made before the deployment. */
@@ -100,7 +102,7 @@ export async function rollOut(
   options: RollOutOptions,
 ): Promise<Outcome> {
   const { stack } = project
-  const { plan, state, rollout, backup } = await reconnecting(context, async () =>
+  const { plan, state, rollout, backup, unsent } = await reconnecting(context, async () =>
     retryOutdatedPlan(async () => planAndDeploy(context, project, request, initialState, options)),
   )
   const outcome = {
@@ -109,6 +111,7 @@ export async function rollOut(
     revision: rollout?.revision ?? plan.Revision,
     services: serviceNames(request),
     orphans: options.prune ? [] : orphansOf(request, withoutUnselected(state, options)),
+    unsent,
     paused: [],
   }
   if (options.isDryRun || !options.wait) return outcome
@@ -165,6 +168,7 @@ async function planAndDeploy(
   // `isPartial`: wait only for these services, not for the rest of the stack.
   const base = { stack, services: serviceNames(request), isPartial: true }
   printFolders(context, folders, plan)
+  const unsent = unsentFolders(folders, plan)
   const sendFiles = async (): Promise<void> => {
     await fillVolumes(context, stack, fills, planAgain)
     await sendFolders(
@@ -179,7 +183,7 @@ async function planAndDeploy(
     const resumedRollout = options.isDryRun
       ? undefined
       : await resumeUnfinished(context, stack, request, state, options)
-    return { plan, state, ...(resumedRollout !== undefined && { rollout: { ...base, ...resumedRollout } }) }
+    return { plan, state, unsent, ...(resumedRollout !== undefined && { rollout: { ...base, ...resumedRollout } }) }
   }
   print(
     context,
@@ -217,6 +221,7 @@ async function planAndDeploy(
     plan,
     state,
     backup,
+    unsent,
     rollout: {
       ...base,
       revision,

@@ -24,6 +24,13 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
   print(context, `The cluster keeps the data of ${list}. ${copyHint(kept.length === 1 ? kept[0] : undefined)}`)
 }
 
+/** The folders whose changes this deployment does not send. */
+export function unsentFolders(folders: readonly FolderState[], plan: StackPlan): readonly string[] {
+  return folders
+    .filter(state => !isNew(state, plan) && whyNotSent(state) !== undefined)
+    .map(({ folder }) => folder.path)
+}
+
 export function folderRisks(folders: readonly FolderState[], plan: StackPlan): readonly Risk[] {
   return folders.flatMap((state): readonly Risk[] => {
     const texts = isNew(state, plan) ? [leftDataWarning(state), sourceCodeWarning(state)] : [foreignFilesWarning(state)]

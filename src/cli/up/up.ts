@@ -576,7 +576,7 @@ function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): bool
  * @param servers names of the services that have an address, and so are not meant to exit
  */
 export function stateText(
-  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services'>,
+  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services' | 'unsent'>,
   all: readonly Service[],
   {
     hasWaited,
@@ -606,5 +606,6 @@ export function stateText(
   if (faults.length > 0) return { text: `is deployed, but ${faults.join(', ')}`, isDown: true }
   const doubts = [...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
   if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
+  if (outcome.unsent?.length) return { text: `is up, without the changes of ${outcome.unsent.join(', ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }
