@@ -1,3 +1,4 @@
+import type { SentFiles } from '../../../api/engine/sent-files.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import type { Annotations } from '../../../api/generated/specs.ts'
 import { abortable } from '../../../base/async/abort.ts'
@@ -128,5 +129,9 @@ export interface StagingFolders {
   /** Creates the tree's folder if it is missing, and returns its path. */
   open(volumeId: string, treeId: string): Promise<string>
   /** Flushes the tree to disk and marks it as complete: only then can it become a volume's data. */
-  complete(volumeId: string, treeId: string, metadata?: Pick<Annotations, 'labels'>): Promise<void>
+  complete(
+    volumeId: string,
+    treeId: string,
+    metadata?: Pick<Annotations, 'labels'> & { readonly sent?: SentFiles | undefined },
+  ): Promise<void>
 }

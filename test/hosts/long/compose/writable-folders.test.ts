@@ -51,7 +51,10 @@ test('changes arrive beside what the container writes, also after a move, and a 
 
   project.save('a4', 'dags/a')
   project.save('d4', 'dags/d')
-  assert.match(await project.run('up -q'), /nothing of \.\/dags is sent: that would replace or delete d,/)
+  assert.match(
+    await project.run('up -q'),
+    /nothing of \.\/dags is sent: that would replace or delete d,[^]*is up, without the changes of \.\/dags/,
+  )
   assert.equal(await inApp('cat /dags/?'), 'a3c2theirs')
 
   // Shoal 0.4.0 kept no record.
@@ -59,9 +62,36 @@ test('changes arrive beside what the container writes, also after a move, and a 
   rmSync(join(lab.folder, other, 'data/volumes', volume, 'sent.json'))
   project.save('a3', 'dags/a')
   project.save('e5', 'dags/e')
-  assert.match(await project.run('up -q --yes'), /shoal up --send \.\/dags[^]*is up to date/)
+  assert.match(await project.run('up -q --yes'), /shoal up --send \.\/dags[^]*is up, without the changes/)
   await project.run('up -q --send ./dags')
   assert.equal(await inApp('cat /dags/?'), 'a3c2theirs\ne5')
+  await project.run('compose down')
+})
+
+test('a group with the Docker socket is drained, and its folder gets changes again after a restore', async () => {
+  const project = new LabProject(lab, 'kept')
+  const content = (): Promise<string> => project.run("compose exec -T app sh -c 'cat /site/*'")
+  const nodes = (): Promise<string> => project.run("compose ps --format '{{.Node}}'")
+  mkdirSync(join(project.folder, 'site'))
+  for (const name of ['a', 'b']) project.save(`${name}1`, `site/${name}`)
+  const app = { ...SLEEPER, volumes: ['./site:/site'], deploy: FAST }
+  project.save({ services: { app, watcher: { ...SLEEPER, use_api_socket: true, deploy: FAST } } })
+  await project.run('up -q')
+  const [home = ''] = (await nodes()).split('\n')
+  await project.run(`node drain ${home}`)
+  assert.doesNotMatch(await nodes(), new RegExp(home))
+  await project.run(`node update --availability active ${home}`)
+
+  project.save(`RESTIC_REPOSITORY=${lab.folder}/repository\nRESTIC_PASSWORD=x\n`, 'backups.env')
+  await project.run('backup enable backups.env')
+  project.save('a2', 'site/a')
+  rmSync(join(project.folder, 'site/b'))
+  await project.run('up -q')
+  await project.run('backup restore --stack kept --yes')
+  assert.equal(await content(), 'a1b1')
+  await project.run('up -q')
+  assert.equal(await content(), 'a2')
+  await project.run('backup disable')
   await project.run('compose down')
 })
 

@@ -92,6 +92,7 @@ export class SimRepository {
             if (isTest) this.#restore(disk, '', folder, ofTest)
             else this.#restore(disk, name, folder, this.contentOf(id, name)?.copy())
           }
+          return new Map()
         },
       }
     }

@@ -224,9 +224,12 @@ async function restoreIntoStagingFolders(
     throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
   const folders = new Map<string, string>()
   for (const [id, name] of Object.entries(names)) folders.set(name, await deps.trees.open(id, move.id))
-  await repository.restore(backup, folders, signal, isTest)
-  for (const id of Object.keys(names))
-    await deps.trees.complete(id, move.id, { labels: move.restore?.annotations[id]?.labels ?? {} })
+  const sent = await repository.restore(backup, folders, signal, isTest)
+  for (const [id, name] of Object.entries(names))
+    await deps.trees.complete(id, move.id, {
+      labels: move.restore?.annotations[id]?.labels ?? {},
+      sent: sent.get(name),
+    })
 }
 
 /** Polls the leader until the job may use its repository, and returns the repository settings. */

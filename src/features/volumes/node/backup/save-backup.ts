@@ -1,3 +1,5 @@
+import { dirname } from 'node:path'
+import type { SentFiles } from '../../../../api/engine/sent-files.ts'
 import type { Backup } from '../../../../api/generated/backups.ts'
 import type { BackupResult } from '../../../../api/generated/objects.ts'
 import { keepOptions } from '../../../../api/swarm/volume/volume-labels.ts'
@@ -23,6 +25,7 @@ import {
   SPARSE_LIST_FILE_NAME,
   type Restic,
 } from '../../../../daemon/restic/restic.ts'
+import { readSentRecords, SENT_RECORDS_FOLDER, SentRecordsFolder } from './sent-records.ts'
 import { scanSparseFiles } from './sparse-files.ts'
 
 /** How often a backup tries to read in place, before it copies everything. */
@@ -38,6 +41,8 @@ export interface SaveBackupRequest {
   readonly kept?: readonly string[]
   readonly expectsRepository: boolean
   readonly takeSource: (order: SnapshotOrder) => Promise<VolumeSnapshot>
+  /** What `shoal up` has sent to the volume of this name. */
+  readonly readSent?: (name: string) => Promise<SentFiles | undefined>
   readonly onProgress: (bytes: number, totalBytes: number) => void
 }
 
@@ -192,7 +197,7 @@ async function saveSnapshot(
 
 async function upload(
   restic: Restic,
-  { labels, onProgress }: SaveBackupRequest,
+  { labels, readSent, onProgress }: SaveBackupRequest,
   { volumes, layers, inPlace = new Map<string, string>(), atMs, pauseMs }: VolumeSnapshot,
   opened: Promise<ParentOptions>,
   signal: AbortSignal,
@@ -202,12 +207,17 @@ async function upload(
   const parent = await opened
   const hasHoles = sparseList.length > 0
   const names = [...volumes.keys()]
+  const records = readSent && (await readSentRecords(names, readSent))
+  await using sent = records?.size
+    ? await SentRecordsFolder.create(dirname(restic.host.folders.stage), records)
+    : undefined
+  const sources = sent === undefined ? volumes : new Map([...volumes, [SENT_RECORDS_FOLDER, sent.path]])
   const args = [
     ...['backup', '--json', '--host', labels.hostname],
     ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
     ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE_TAG].join(',')],
     ...(inPlace.size === 0 ? parent.otherwise : ['--tag', IN_PLACE_TAG, ...parent.inPlace]),
-    ...['--', ...names, ...(hasHoles ? [SPARSE_LIST_FILE_NAME] : [])],
+    ...['--', ...sources.keys(), ...(hasHoles ? [SPARSE_LIST_FILE_NAME] : [])],
   ]
   let summary: ResticBackupOutputLine | undefined
   const unread = { count: 0, first: '' }
@@ -218,7 +228,7 @@ async function upload(
     if (message.message_type === 'error' && message.during !== 'scan' && unread.count++ === 0)
       unread.first = message.item ?? ''
   }
-  const options = { volumes, layers, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
+  const options = { volumes: sources, layers, sparseList, onLine, onErrorLine: onLine, allowsIncomplete: true }
   const { code } = await retryWhileLocked(restic, () => restic.run(args, signal, options), signal)
   if (code !== 0) throw incompleteBackupError(unread.count, unread.first.replace(`${restic.host.folders.stage}/`, ''))
   if (summary?.snapshot_id === undefined) throw resticFailedError('restic did not report a snapshot')
