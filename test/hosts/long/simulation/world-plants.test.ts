@@ -5,7 +5,7 @@ import { WORLD_FEATURES } from '../../../simulation/world/features.ts'
 import { runSeeds } from '../../../simulation/world/run-seeds.ts'
 import { StoryPool } from '../../../simulation/world/story-pool.ts'
 
-const SEEDS_MAX = 200
+const SEEDS_MAX = 270
 
 describe('planted bugs', { concurrency: 2 }, () => {
   for (const { name: needs, plants = [] } of WORLD_FEATURES)
