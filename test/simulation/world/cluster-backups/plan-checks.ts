@@ -1,5 +1,6 @@
 /** Reads the plan of a restore as a user does, and compares it with what the repositories and the disks hold. */
 import type { PlannedVolume, RestorePlan, VolumeData } from '../../../../src/api/generated/cluster-backups.ts'
+import { RUN } from '../../../../src/features/cluster-backups/manager/records.ts'
 import type { Archive, Snapshot } from '../backups/archive.ts'
 import { BACKUPS_RESTORE } from '../backups/sim-repository.ts'
 import { isAsPromised, isExcused } from '../excuses.ts'
@@ -45,6 +46,9 @@ function whyWrong(world: World, request: Request, row: PlannedVolume): string | 
   const what = step === 'restore' ? `names ${titleOf(plannedData(world, row))}` : `says "${step}"`
   world.log(`  the plan for ${name} ${what}${data ? ` (${data.place} ${data.id || data.hostname})` : ''}`)
   world.count(`plan: ${step} ${data?.place ?? 'nothing'}`)
+  // Repeating the restore of everything must spare the stacks that have come back, since they may have taken writes.
+  if (request.stack === '' && RUN.list(world.view).some(({ value }) => value.restored.includes(row.stack)))
+    return step === 'restore' ? `${what}, although its stack has been restored already` : undefined
   // The restore of such a volume must fail, so that the user tries again.
   if (row.isLost && !world.hasRecovered) return undefined
   const lack =
