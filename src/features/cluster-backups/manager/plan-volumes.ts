@@ -4,17 +4,24 @@ import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
 import type { VolumeInventories } from '../../../../manager/store/volume-inventories.ts'
 import { hostOfVolume, isNodeAway } from '../../../../manager/store/volume-records.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
-import type { BackupEntry, PlannedVolume, VolumeData, VolumeSnapshot } from '../../../api/generated/cluster-backups.ts'
+import type {
+  BackupEntry,
+  BackupRun,
+  PlannedVolume,
+  VolumeData,
+  VolumeSnapshot,
+} from '../../../api/generated/cluster-backups.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
-import { dataEpoch, epochName } from '../../../api/swarm/volume/data-epoch.ts'
+import { epochName } from '../../../api/swarm/volume/data-epoch.ts'
 import { shortId } from '../model.ts'
 import { servicesByStack } from './coverage.ts'
-import { backupError, RUN } from './records.ts'
+import { backupError, isUndoable, RUN } from './records.ts'
 import type { StackCopy, VolumeCopyOrder } from './stack-copy.ts'
 import { presentVolumes } from './stage-volumes.ts'
 
 /** Data that expires less than this after a backup was set aside before it. A minute is left for the nodes' clocks. */
 const SET_ASIDE_MS = 7 * 24 * 3_600_000 - 60_000
+const SET_ASIDE_NAMED_MAX = 3
 
 /** What the leader has read of a repository. Without `snapshots` it has failed to, and `error` may say why. */
 export interface Listing {
@@ -41,26 +48,29 @@ export function planVolumes(facts: DataFacts, copy: StackCopy): readonly Planned
   const { view, entry, isNamed } = facts
   const present = presentVolumes(view, copy)
   const isRemoved = !servicesByStack(view).has(copy.name)
-  const isUndo =
-    entry.reason === 'restore' &&
-    (copy.volumes.some(order => wasReplaced(order, present.get(order))) || hasSwitched(view, entry))
+  const epochs = replacedEpochs(view, entry)
+  const asides = new Map(copy.volumes.map(order => [order, setAsideOf(facts, order, epochs)]))
+  // Once its data has been taken back or has expired, the backup before a restore is a backup like any other.
+  const isUndo = epochs !== undefined && (Object.keys(epochs).length === 0 || [...asides.values()].some(Boolean))
   return copy.volumes.map(order => {
-    const { record } = order
+    const { record, source, saved } = order
     const volume = present.get(order)
     const intact = volume !== undefined && isIntact(view, volume) ? volume : undefined
     const same = intact?.id === record.id ? intact : undefined
+    const wasReplaced = epochs?.[record.id] !== undefined
     const decide = (): Decision => {
       if (same !== undefined && isRemoved && !isNamed)
         return kept(view, same, `that is newer than any backup; --backup ${shortId(entry.id)} replaces it`)
-      if (same !== undefined && isUndo && !wasReplaced(order, same))
-        return kept(view, same, 'the restore has not replaced it')
-      const aside = isUndo ? setAsideOf(facts, order, volume) : undefined
+      if (same !== undefined && isUndo && !wasReplaced) {
+        const hint = `; "shoal volume restore ${source} --only --backup ${shortId(saved.snapshot)}" takes the backup's`
+        return kept(view, same, `the restore that this undoes has not replaced it${saved.snapshot && hint}`)
+      }
+      const aside = asides.get(order)
       const isUsable = aside?.hostname === volume?.hostname && managersWithout(view, 'restore-plans').length === 0
-      if (aside !== undefined && isUsable) return { data: aside, bytes: order.saved.bytes, newer: onNode(view, intact) }
-      const saved = fromRepository(facts, order, intact)
-      if (!isUndo || saved.snapshot === undefined) return saved
-      const reason = 'it lacks what was written while that restore was downloading'
-      return { ...saved, reason, newer: [...(aside === undefined ? [] : [aside]), ...(saved.newer ?? [])] }
+      if (aside !== undefined && isUsable) return { data: aside, bytes: saved.bytes, newer: onNode(view, intact) }
+      const chosen = fromRepository(facts, order, intact)
+      if (!wasReplaced || chosen.snapshot === undefined) return chosen
+      return { ...chosen, reason: 'it lacks what was written while that restore was downloading' }
     }
     return rowOf(copy, order, decide())
   })
@@ -93,35 +103,43 @@ function onNode(view: StoreView, volume: Volume | undefined): readonly VolumeDat
   return volume === undefined ? [] : [make('VolumeData', { place: 'node', hostname: hostOfVolume(view, volume) })]
 }
 
-/** Whether the volume has got other data since the backup. */
-function wasReplaced({ record }: VolumeCopyOrder, volume: Volume | undefined): boolean {
-  return volume?.id === record.id && (volume.firstEpoch ?? 0) > dataEpoch(record)
-}
-
-/** Whether the restore that made this backup went on to replace its stack. */
-function hasSwitched(view: StoreView, { id }: BackupEntry): boolean {
-  return RUN.list(view).some(({ value }) => value.savedId && id.startsWith(value.savedId) && value.restored.length > 0)
+/**
+ * By volume id, the epochs that were replaced by the restore that made this backup.
+ * @returns undefined unless that restore is known to have switched its stack
+ */
+function replacedEpochs(view: StoreView, { id }: BackupEntry): BackupRun['epochs'] | undefined {
+  const runs = RUN.list(view).map(({ value }) => value)
+  const run = runs.find(each => isUndoable(each) && id.startsWith(each.savedId))
+  if (run === undefined) return undefined
+  // If its cutover failed, a later restore may have set that epoch aside, with further writes.
+  const later = runs.filter(({ startedAtMs }) => startedAtMs > run.startedAtMs)
+  const isRepeated = Object.entries(run.epochs).some(([key, epoch]) => later.some(each => each.epochs[key] === epoch))
+  return isRepeated ? undefined : run.epochs
 }
 
 /** The data that a restore has set aside at its cutover. Unlike the backup before that, it has every write. */
 function setAsideOf(
-  { view, inventories, entry }: DataFacts,
-  order: VolumeCopyOrder,
-  volume: Volume | undefined,
+  facts: DataFacts,
+  { record, source }: VolumeCopyOrder,
+  epochs: BackupRun['epochs'] | undefined,
 ): VolumeData | undefined {
-  const { record, source } = order
-  if (volume === undefined || !wasReplaced(order, volume)) return undefined
+  const { view, inventories, entry } = facts
+  const epoch = epochs?.[record.id]
+  const volume = view.get('volume', record.id)
+  if (epoch === undefined || volume === undefined) return undefined
   if (!inventories.hasReported(volume.nodeId) && !isNodeAway(view.get('node', volume.nodeId)))
     throw backupError(`node ${volume.hostname} has not reported its volumes yet; try again in a moment`)
-  const wanted = epochName(source, dataEpoch(record))
-  const [found] = inventories
-    .setAsideFrom(source)
-    .filter(({ name }) => name === wanted || name.startsWith(`${wanted}-`))
-    .filter(({ expiresAtMs }) => expiresAtMs > entry.atMs + SET_ASIDE_MS)
+  const wanted = epochName(source, epoch)
+  return setAsideSince(facts, source, entry.atMs).find(({ id }) => id === wanted || id.startsWith(`${wanted}-`))
+}
+
+/** The data of a volume that nodes have set aside after a time, the latest first. */
+function setAsideSince({ view, inventories }: DataFacts, name: string, sinceMs: number): readonly VolumeData[] {
+  return inventories
+    .setAsideFrom(name)
+    .filter(({ expiresAtMs }) => expiresAtMs > sinceMs + SET_ASIDE_MS)
     .sort((a, b) => b.expiresAtMs - a.expiresAtMs)
-  if (found === undefined) return undefined
-  const hostname = found.nodeId === volume.nodeId ? volume.hostname : hostOfVolume(view, { ...found, hostname: '' })
-  return { place: 'aside', id: found.name, atMs: 0, hostname }
+    .map(each => ({ place: 'aside', id: each.name, atMs: 0, hostname: hostOfVolume(view, { ...each, hostname: '' }) }))
 }
 
 /** Takes exactly the snapshot of a named backup, and otherwise the volume's newest. */
@@ -142,7 +160,10 @@ function fromRepository(facts: DataFacts, order: VolumeCopyOrder, intact: Volume
     return { place: backup ? 'backup' : 'snapshot', id: (backup ?? snapshot).id, atMs: snapshot.atMs, hostname: '' }
   }
   const newest = snapshots.at(-1)
-  const newer = newest === undefined || newest === chosen ? [] : [dataOf(newest)]
+  const newer = [
+    ...(newest === undefined || newest === chosen ? [] : [dataOf(newest)]),
+    ...setAsideSince(facts, order.source, chosen?.atMs ?? 0).slice(0, SET_ASIDE_NAMED_MAX),
+  ]
   const isLost = saved.snapshot !== '' && own === undefined
   const lack = isLost
     ? (error ?? `its repository no longer has the snapshot ${shortId(saved.snapshot)} of this backup`)

@@ -12,6 +12,8 @@ const OPEN_RUNS_MAX = 40
 const RESTORES_EXTRA = 4
 /** Ended runs stay for the clients that follow them. */
 const ENDED_RUNS_MAX = 20
+/** So many of them are the latest restores, whose records an undo needs. */
+const UNDOABLE_RUNS_MAX = 10
 /** Someone waits for a restore, and a deployment for its backup. */
 const URGENCY = ['restore', 'backup', 'test']
 
@@ -84,6 +86,11 @@ export function orderOf({ order }: BackupRun): BackupOrder {
   return order ?? make('BackupOrder', {})
 }
 
+/** Whether it is a restore that has saved a stack and then replaced it. Up to 0.4.0, runs had no choice or epochs. */
+export function isUndoable({ savedId, restored, choice }: BackupRun): boolean {
+  return savedId !== '' && restored.length > 0 && choice !== ''
+}
+
 export function isBeingRestored(view: StoreView, stack: string): boolean {
   return openRuns(view)
     .map(orderOf)
@@ -103,7 +110,8 @@ export function queueRun(tx: StoreTx, id: string, order: BackupOrder, nowMs: num
   const ended = RUN.list(tx)
     .filter(({ value }) => value.endedAtMs > 0)
     .sort((a, b) => b.value.endedAtMs - a.value.endedAtMs)
-  for (const { name } of ended.slice(ENDED_RUNS_MAX)) RUN.remove(tx, name)
+  const undoable = ended.filter(({ value }) => isUndoable(value)).slice(0, UNDOABLE_RUNS_MAX)
+  for (const { name } of [...new Set([...undoable, ...ended])].slice(ENDED_RUNS_MAX)) RUN.remove(tx, name)
   RUN.put(tx, id, { id, order, startedAtMs: nowMs })
   return id
 }

@@ -4,12 +4,19 @@ import { toStoreObject } from '../../../../manager/store/store-object.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { NO_INVENTORIES, type SetAside } from '../../../../manager/store/volume-inventories.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
-import type { BackupEntry, BackupOrder, RestorePlan, VolumeSnapshot } from '../../../api/generated/cluster-backups.ts'
+import type {
+  BackupEntry,
+  BackupOrder,
+  BackupRun,
+  RestorePlan,
+  VolumeSnapshot,
+} from '../../../api/generated/cluster-backups.ts'
 import type { StoreObject, Volume } from '../../../api/generated/objects.ts'
 import type { ServiceSpec } from '../../../api/generated/specs.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { describePlan } from './describe-plan.ts'
+import { RUN } from './records.ts'
 import { planRestore, type PreparedRestore } from './restore-plan.ts'
 
 type Objects = readonly Draft<StoreObject>[]
@@ -45,6 +52,7 @@ class Repository {
   readonly backups: { readonly entry: BackupEntry; readonly objects: Objects; readonly volumeId: string }[] = []
   snapshots: VolumeSnapshot[] = []
   warnings: readonly string[] = []
+  runs: readonly Draft<BackupRun>[] = []
   #atMs = 0
 
   snapshot(id: string, series = 'own', volumeId = 'v'): this {
@@ -63,6 +71,7 @@ class Repository {
 
   async prepare(order: Draft<BackupOrder>, now: Objects, setAside: readonly SetAside[] = []): Promise<PreparedRestore> {
     const { store } = await createTestStore({ objects: [{ cluster: { id: 'own' } }, ...now] })
+    await store.update(tx => this.runs.forEach((run, at) => RUN.put(tx, `run${at}`, run)))
     let count = 0
     const ask = async (verb: string, call?: { readonly entry?: BackupEntry }) => {
       const { snapshots: all, warnings, backups } = this
@@ -147,6 +156,7 @@ test('a removed stack keeps its intact data, unless a backup is named', async ()
 
 test('an undo takes the data that was set aside, and says what it lacks once that has expired', async () => {
   const repository = new Repository().backup('night').backup('undo', { reason: 'restore', isWhole: false })
+  repository.runs = [{ savedId: 'undo', restored: ['shop'], choice: 'night.', epochs: { v: 1 } }]
   const now = [node('a'), service('db'), volume({ epoch: 2, firstEpoch: 2 })]
   const order = { stack: 'shop', backupId: 'undo' }
   const aside = { nodeId: 'a', name: 'shop_data.epoch-1', expiresAtMs: 10 * DAY_MS }
@@ -155,6 +165,30 @@ test('an undo takes the data that was set aside, and says what it lacks once tha
   assert.equal(dataOf(late), 'restore of-undo node')
   assert.match(late.volumes[0]?.reason ?? '', /lacks what was written/)
   assert.equal(dataOf(await repository.plan({ stack: 'shop' }, now)), 'restore of-night undo node')
+})
+
+test('the backup of a restore that replaced nothing gets its own snapshot, and names data that was set aside', async () => {
+  const repository = new Repository().backup('cancelled', { reason: 'restore', isWhole: false })
+  repository.runs = [
+    { savedId: 'cancelled', choice: 'night.', isCancelled: true },
+    { savedId: 'later', restored: ['shop'], choice: 'night.', epochs: { v: 1 } },
+  ]
+  const now = [node('a'), service('db'), volume({ epoch: 2, firstEpoch: 2 })]
+  const aside = { nodeId: 'a', name: 'shop_data.epoch-1', expiresAtMs: 10 * DAY_MS }
+  const plan = await repository.plan({ stack: 'shop', backupId: 'cancelled' }, now, [aside])
+  assert.equal(dataOf(plan), 'restore of-cancelled shop_data.epoch-1 node')
+})
+
+test('once an undo is over, its backup also restores the volumes that the restore had left alone', async () => {
+  const repository = new Repository().backup('undo', { reason: 'restore', isWhole: false })
+  repository.runs = [{ savedId: 'undo', restored: ['shop'], choice: 'night.', epochs: { other: 1 } }]
+  assert.equal(dataOf(await repository.plan({ stack: 'shop', backupId: 'undo' }, SHOP)), 'restore of-undo node')
+})
+
+test('the plan names the data of a removed volume', async () => {
+  const removed = { nodeId: 'a', name: 'shop_data.removed', expiresAtMs: 10 * DAY_MS }
+  const plan = await new Repository().backup('night').plan({ stack: 'shop' }, [node('a')], [removed])
+  assert.equal(dataOf(plan), 'restore of-night shop_data.removed')
 })
 
 test('the plan names removed services and dropped logins, and uses the newest registry login', async () => {

@@ -138,7 +138,10 @@ test("a laptop's PostgreSQL folder does not reach the one in production", async 
     'chown postgres /data; su postgres -c "/usr/lib/postgresql/15/bin/initdb --no-sync /data/pg"',
   )
   const container = await project.run('compose ps -q')
-  assert.match(await project.run('up -q --yes'), /nothing of \.\/postgres is sent: that would replace[^]*up to date/)
+  assert.match(
+    await project.run('up -q --yes'),
+    /nothing of \.\/postgres is sent: that would replace[^]*without the changes/,
+  )
 
   project.save('postgres\n', '.gitignore')
   assert.equal((await run('git', ['init', '-q', project.folder])).status, 0)
