@@ -32,7 +32,7 @@ test("command is the entrypoint, args the command; empty ones leave the image's"
   assert.equal('Entrypoint' in bare || 'Cmd' in bare || 'Healthcheck' in bare, false)
 })
 
-test("a task of `shoal up` has Compose's labels, and can clear the entrypoint without losing the image's command", () => {
+test("a task of `shoal up` has Compose's labels, and can clear the entrypoint but keep the command", () => {
   const labels = { 'compose.service': 'laravel.test', 'com.docker.stack.namespace': 'shop' }
   const spec = { container: { image: 'x', command: [''] } }
   const { config } = request({ serviceAnnotations: { name: 'shop_laravel-test', labels }, spec })

@@ -167,7 +167,7 @@ test('an undo takes the data that was set aside, and says what it lacks once tha
   assert.equal(dataOf(await repository.plan({ stack: 'shop' }, now)), 'restore of-night undo node')
 })
 
-test('the backup of a restore that replaced nothing gets its own snapshot, and names data that was set aside', async () => {
+test('the backup before a cancelled restore gets its own snapshot, and names data that was set aside', async () => {
   const repository = new Repository().backup('cancelled', { reason: 'restore', isWhole: false })
   repository.runs = [
     { savedId: 'cancelled', choice: 'night.', isCancelled: true },
