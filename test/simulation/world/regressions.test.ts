@@ -1,4 +1,4 @@
-/** Plays the stories of the faults that the world has found. Each violated a guarantee before its mend. */
+/** Plays the stories of the faults that the world has found. Those named `known-…` are not mended yet. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
@@ -11,9 +11,12 @@ const REGRESSIONS = new URL('../../../../test/simulation/world/regressions/', im
 const pool = new StoryPool()
 after(() => pool[Symbol.asyncDispose]())
 
-for (const name of readdirSync(REGRESSIONS))
-  test(`a mended fault stays mended: ${name}`, async () => {
+for (const name of readdirSync(REGRESSIONS)) {
+  const isKnown = name.startsWith('known-')
+  test(`${isKnown ? 'a known fault is still there' : 'a mended fault stays mended'}: ${name}`, async () => {
     const story = JSON.parse(readFileSync(new URL(name, REGRESSIONS), 'utf8')) as Story
     const result = await pool.play({ story, wantsTimeline: true })
-    assert.equal(result.violation, undefined, describeRun(story, result, 40))
+    if (isKnown) assert.notEqual(result.violation, undefined, 'it is mended: take "known-" out of its name')
+    else assert.equal(result.violation, undefined, describeRun(story, result, 40))
   })
+}
