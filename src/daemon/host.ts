@@ -90,7 +90,8 @@ export async function openHost(
   const memoryReserve = new MemoryReserve(kernel, () => live.current)
   work.run('reserve memory', signal => memoryReserve.run(clock, signal))
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger, own })
-  const deps: HostDeps = { ...given, clock, random, kernel, sockets: networkKernel.sockets, id, engine, audit }
+  const { sockets } = networkKernel
+  const deps: HostDeps = { ...given, clock, random, kernel, sockets, id, engine, audit, resources: sampler }
   const services = NODE_HOOKS.createSharedServices(deps)
   return { ...deps, ...services, kv, attachments, metrics, selfCheck, work, disks, memoryReserve, sampler }
 }

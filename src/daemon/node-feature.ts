@@ -9,6 +9,7 @@ import type { NodePort } from '../../agent/node-port/node-port.ts'
 import type { AddressSurvey } from '../api/generated/addresses.ts'
 import type { DiskPressure, Observation } from '../api/generated/objects.ts'
 import type { DeletedData, DiskUsage, SiteReport } from '../api/generated/troubles.ts'
+import type { ResourceSteps } from '../api/swarm/resource-step.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
@@ -48,6 +49,8 @@ export interface HostDeps {
   readonly id: string
   readonly engine: LocalEngine
   readonly audit: AuditLog
+  /** What this host and its tasks use, every 10 s. */
+  readonly resources: ResourceSteps
   /** Registers a component for disposal, and returns it. The daemon disposes them in reverse order. */
   readonly own: <T extends AsyncDisposable>(part: T) => T
 }

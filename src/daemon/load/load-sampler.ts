@@ -1,6 +1,7 @@
 import type { CgroupUsage } from '../../../agent/engine/container/cgroup-usage.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoad, TaskLoad } from '../../api/generated/load.ts'
+import type { ResourceStep, ResourceSteps } from '../../api/swarm/resource-step.ts'
 import { LOAD_INTERVAL_MS, LOAD_SAMPLES, type LoadSeries, type NodeLoadAnswer } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -33,10 +34,11 @@ interface SampledTask {
 }
 
 /** Samples this host and its tasks every 10 s. It keeps an hour in memory; KeptLoad stores longer history on disk. */
-export class LoadSampler {
+export class LoadSampler implements ResourceSteps {
   readonly #deps: LoadSamplerDeps
   readonly #host = new SampleRing(3)
   readonly #tasks = new Map<string, SampledTask>()
+  readonly #listeners = new Set<(step: ResourceStep) => void>()
   #before: { readonly atMs: number; readonly cpuUs: number } | undefined
   #disk = 0
   #isReadingDisk = false
@@ -49,6 +51,11 @@ export class LoadSampler {
   /** Undefined in the daemon's first second. */
   get latest(): NodeLoad | undefined {
     return this.#latest
+  }
+
+  subscribe(listener: (step: ResourceStep) => void): Disposable {
+    this.#listeners.add(listener)
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
   }
 
   /** Samples until the signal aborts. */
