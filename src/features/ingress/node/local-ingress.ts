@@ -21,6 +21,7 @@ import {
 } from './proxy/read-access-log.ts'
 import { TaskAddressHistory } from './proxy/task-names.ts'
 import { ResponseCounter } from './report-responses.ts'
+import { RequestSteps } from './request-steps.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
@@ -38,6 +39,7 @@ interface IngressDiagnosticsDeps {
 
 /** Probes this node's HTTP ingress and reads its access log, on demand. Does no background work. */
 export class LocalIngressDiagnostics implements IngressDiagnostics {
+  readonly requests = new RequestSteps()
   readonly #deps: IngressDiagnosticsDeps
   readonly #names: TaskAddressHistory
   readonly #newTables = new WorkQueue<'table'>()
