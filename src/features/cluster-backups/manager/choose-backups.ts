@@ -1,6 +1,7 @@
 /** Chooses the backups that have the services of a restore. */
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import type { BackupEntry, BackupOrder } from '../../../api/generated/cluster-backups.ts'
+import { backupSecretName } from '../../../../manager/store/volume-records.ts'
+import type { BackupEntry, BackupOrder, SavedVolume } from '../../../api/generated/cluster-backups.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { hasCode } from '../../../base/errors.ts'
@@ -53,10 +54,36 @@ export async function chooseBackups(
   const sources = new Map<string, OpenBackup>()
   for (const name of [...ids.keys()].sort()) {
     const id = ids.get(name) ?? base.entry.id
-    sources.set(name, id === base.entry.id ? base : await open(entryOf(id, name)))
+    const backup = id === base.entry.id ? base : await open(entryOf(id, name))
+    sources.set(name, await withRemovedSecrets(backup, name, entries, open))
   }
   const other = pinned.isNamed ? undefined : fitting.findLast(({ series }) => series !== base.entry.series)
   return { base, sources, notes: other === undefined ? [] : [`another cluster has made ${entryText(other)}`] }
+}
+
+/**
+ * A removed stack keeps its volumes, but not the secrets of their own repositories. The last backup of the running
+ * stack has those.
+ */
+async function withRemovedSecrets(
+  backup: OpenBackup,
+  stack: string,
+  entries: readonly BackupEntry[],
+  open: Open,
+): Promise<OpenBackup> {
+  const { entry, manifest, saved } = backup
+  const lacksSecret = (volume: SavedVolume): boolean =>
+    volume.stack === stack && volume.secret !== '' && saved.findByName('secret', volume.secret) === undefined
+  if (!manifest.volumes.some(lacksSecret)) return backup
+  const last = entries
+    .slice(0, entries.indexOf(entry))
+    .findLast(({ series, stacks }) => series === entry.series && stacks.includes(stack))
+  if (last === undefined) return backup
+  const { saved: earlier } = await open(last)
+  const volumes = manifest.volumes.map(volume =>
+    lacksSecret(volume) ? { ...volume, secret: backupSecretName(earlier, volume.secret, stack) } : volume,
+  )
+  return { ...backup, manifest: { ...manifest, volumes }, earlier }
 }
 
 /**

@@ -113,7 +113,7 @@ export async function planRestore(host: PlanningHost, order: BackupOrder, run?: 
   const stacks = Object.fromEntries(plan.stacks.map(({ name, backupId }) => [name, backupId]))
   const choice = choiceText({ backupId: base.entry.id, isNamed: pinned.isNamed, stacks, volumes: plan.volumes })
   const isOfBase = ({ data }: PlannedVolume): boolean => data?.place === 'backup' && data.id === base.entry.id
-  const isExact = pinned.isNamed || (backups.every(each => each === base) && plan.volumes.every(isOfBase))
+  const isExact = pinned.isNamed || (backups.every(each => each.entry === base.entry) && plan.volumes.every(isOfBase))
   return { plan: { ...plan, choice }, state, nodes, parts: placed, warnings, isExact }
 }
 

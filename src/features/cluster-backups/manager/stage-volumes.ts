@@ -161,8 +161,8 @@ function beginDownload(
 }
 
 /** The settings of a volume's own repository, whose present secret wins; empty if there is none. */
-export function ownSettings(view: StoreView, { saved }: OpenBackup, name: string): string {
-  const secret = view.findByName('secret', name) ?? saved.findByName('secret', name)
+export function ownSettings(view: StoreView, { saved, earlier }: OpenBackup, name: string): string {
+  const secret = [view, saved, earlier].map(store => store?.findByName('secret', name)).find(Boolean)
   return decodeSettings(secret?.spec?.data ?? new Uint8Array())
 }
 
