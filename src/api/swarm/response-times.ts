@@ -1,4 +1,4 @@
-/** What the HTTP ingress of a node counts of its visitors' requests. agent/monitor/request-counts.c does the counting. */
+/** What the HTTP ingress of a node counts of its visitors' requests, in agent/monitor/request-counts.c. */
 
 export const REQUEST_STEP_MS = 10_000
 /** A request is unanswered if its visitor left after waiting this long. Earlier ones are not counted at all. */

@@ -1,3 +1,4 @@
+import { ShoalError } from '../../base/errors.ts'
 import { print, type CliContext } from '../cli-context.ts'
 import type { Command, Entry, Table } from './command.ts'
 import { findCommand } from './find-command.ts'
@@ -6,6 +7,7 @@ import { badUsage, parseInput } from './parse.ts'
 import { toggle } from './flag.ts'
 import { reportUsage } from './report-usage.ts'
 
+const REFUSED_ROUTE = /\b[A-Z]+ \/\S+(?= needs the role )/g
 const HELP = { help: toggle('Print usage', { short: 'h', isHidden: true }) }
 
 /** Runs the command that the words name, or prints help. @param words those after the global flags */
@@ -37,7 +39,19 @@ export async function runCommandLine(context: CliContext, table: Table, words: r
     () => checkArgumentCount(`${program} ${name}`, command, input.words.length),
     usageOf(program, name, command.usage),
   )
-  if (checked === true) await command.run(context, input)
+  if (checked !== true) return
+  try {
+    await command.run(context, input)
+  } catch (error) {
+    throw withCommandName(error, `${program} ${name}`)
+  }
+}
+
+/** The daemon's refusal of a role names the route, which means nothing to someone who typed a command. */
+function withCommandName(error: unknown, command: string): unknown {
+  if (!(error instanceof ShoalError)) return error
+  const message = error.message.replace(REFUSED_ROUTE, `"${command}"`)
+  return message === error.message ? error : new ShoalError(error.kind, error.code, message, { cause: error })
 }
 
 /** Names and summaries of the commands of a group. */

@@ -166,6 +166,7 @@ export interface AccessLogEntry {
   /** When the request finished, by the node's clock: RFC 3339 in UTC, with milliseconds. */
   readonly Time: string
   readonly Node: string
+  /** The visitor's address, which only admins get. */
   readonly Client: string
   readonly Method: string
   readonly Host: string
@@ -218,6 +219,8 @@ export interface RouteTraffic {
   readonly ClientErrors: readonly number[]
   /** Responses with status 5xx, from tasks or from the proxy. */
   readonly ServerErrors: readonly number[]
+  /** Requests whose visitor left after waiting for a second or more. Absent before Shoal 0.5.0. */
+  readonly Unanswered?: readonly number[]
 }
 
 /** The key that matches a route with its traffic counts. */

@@ -1,4 +1,5 @@
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
+import type { NetworkDiagnosis, NetworkFinding } from '../../api/engine/network-examination.ts'
 import { checkInScope, outOfScope, type StackScope } from '../../api/swarm/stack-scope.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -77,6 +78,13 @@ const RESTRICTING_WRAPPERS: Readonly<
     checkInScope(scopeOf(request) ?? [], request.params['name'])
     return handler(request)
   },
+  'GET /shoal/network/doctor': async (request, handler, control) => {
+    const target = request.query.text('target')
+    if (target === '') throw outOfScope('a deployer must name one of its services: shoal network doctor SERVICE')
+    await control.get('service', target, request.signal)
+    const diagnosis = (await bodyOf(await handler(request))) as NetworkDiagnosis
+    return json({ ...diagnosis, Findings: diagnosis.Findings.map(withoutDetails) })
+  },
   'GET /containers/{id}/json': async (request, handler, control) => {
     const container = (await bodyOf(await handler(request))) as ContainerInspectResponse | undefined
     const taskId = container?.Config?.Labels?.[TASK_LABEL]
@@ -84,6 +92,12 @@ const RESTRICTING_WRAPPERS: Readonly<
     if (task && task.status?.container?.containerId === container.Id) return json(views.DEPLOYER_CONTAINER(container))
     throw new ShoalError('not-found', 'no-such-container', `No such container: ${request.params['id']}`)
   },
+}
+
+/** The texts of a finding can name the containers and networks of other stacks, and the addresses of nodes. */
+function withoutDetails({ Code, Nodes }: NetworkFinding): NetworkFinding {
+  const Remedy = 'an admin, operator or viewer sees the details with "shoal network doctor"'
+  return { Code, Nodes, Network: '', Problem: `a fault of the kind ${Code}`, Remedy }
 }
 
 async function bodyOf(reply: Reply): Promise<unknown> {

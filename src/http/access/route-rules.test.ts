@@ -20,9 +20,9 @@ import { rulesWith } from './route-rules.ts'
 
 /** A second opinion on the table: opening a route to a lower role takes a change here too. */
 const OF_VIEWERS = new RegExp(
-  '^(HEAD /_ping|GET /(_ping|version|info|events|' +
+  '^(HEAD /_ping|POST /shoal/ingress/check|GET /(_ping|version|info|events|' +
     'shoal/(alerts|troubles|previews|image-updates|live|load|logs|audit|tasks/{id}/placement)|' +
-    'shoal/(follows|stacks/{name}(/follow|/diff)?)|' +
+    'shoal/(follows|stacks/{name}(/follow|/diff)?)|shoal/(ingress(/logs|/traffic)?|network/doctor)|' +
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )
@@ -31,7 +31,7 @@ const OF_OPERATORS =
 const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
-    'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/listeners|removed-services)|' +
+    'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/(listeners|logs|traffic)|network/doctor|removed-services)|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
     'DELETE /shoal/cluster-backups/runs/{id}|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +

@@ -192,7 +192,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /networks/{id}/connect': admin('network connect'),
   'POST /networks/{id}/disconnect': admin('network disconnect'),
   'DELETE /networks/{id}': scoped(admin('network remove')),
-  'GET /shoal/network/doctor': ADMIN,
+  'GET /shoal/network/doctor': scoped(VIEWER),
 
   // The options of a volume may hold the password of a file server.
   'GET /volumes': ADMIN,

@@ -1,5 +1,7 @@
 import type { Node } from '../../../api/generated/objects.ts'
 import { hasHttpIngress, isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
+import { isInScope } from '../../../api/swarm/stack-scope.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import { poll } from '../../../base/async/poll.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -8,12 +10,14 @@ import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
 import type { ControlBackend } from '../../../http/routes/control-backend.ts'
 import type { ApiRequest } from '../../../http/server/api-request.ts'
+import { scopeOf } from '../../../http/server/caller.ts'
 import type { Query } from '../../../http/server/query.ts'
 import type { Reply } from '../../../http/server/reply.ts'
 import { isStatusPattern, LOG_TAIL_MAX, type AccessLogEntry, type AccessLogMessage } from '../model.ts'
 import type { NodeIngressLookup, LogRequest } from '../node/node-ingress.ts'
 import type { LogPosition } from '../node/proxy/access-log-files.ts'
 import type { LogFilter, NodeLogBatch } from '../node/proxy/read-access-log.ts'
+import { isAdmin } from './visibility.ts'
 
 const NODE_CONCURRENCY = 32
 const NODE_TIMEOUT_MS = 15_000
@@ -32,9 +36,10 @@ interface LogRouteDeps extends ClusterLogDeps {
 }
 
 /** Answers GET /shoal/ingress/logs. */
-export async function accessLogReply({ query, signal }: ApiRequest, deps: LogRouteDeps): Promise<Reply> {
+export async function accessLogReply(request: ApiRequest, deps: LogRouteDeps): Promise<Reply> {
+  const { query, signal } = request
   const { control: backend, clock } = deps
-  const filter = parseLogFilter(query)
+  const filter = { ...parseLogFilter(query), services: await visibleServices(request, deps) }
   const tail = query.text('tail') === 'all' ? undefined : query.integer('tail')
   if (tail !== undefined && (tail < 0 || tail > LOG_TAIL_MAX))
     throw badParameter('tail', `${tail} is not all, or a number up to ${LOG_TAIL_MAX}`)
@@ -65,6 +70,15 @@ export async function accessLogReply({ query, signal }: ApiRequest, deps: LogRou
     if (follows) yield* new LogFollower(filter, startMs, { ...deps, listNodes }).follow(nodes, last.positions, signal)
   }
   return { kind: 'lines', values: messages(), progress: false }
+}
+
+/** The services whose requests the caller may see; undefined for admins, who also see the dashboard's and stray ones. */
+async function visibleServices(request: ApiRequest, deps: LogRouteDeps): Promise<readonly string[] | undefined> {
+  if (isAdmin(request)) return undefined
+  const scope = scopeOf(request)
+  return (await control(deps.control.list('service', {}, request.signal)))
+    .filter(({ spec }) => scope === undefined || isInScope(scope, stackOf(spec?.annotations)))
+    .flatMap(({ spec }) => spec?.annotations?.name ?? [])
 }
 
 function parseLogFilter(query: Query): LogFilter {
@@ -166,9 +180,15 @@ async function* readNodeLog(
   using deadline = new Deadline(clock, NODE_TIMEOUT_MS, signal)
   for await (const batch of ingressOf(id).log(request, deadline.signal)) {
     deadline.pause()
-    yield batch
+    yield request.services === undefined ? batch : withoutVisitors(batch, new Set(request.services))
     deadline.restart()
   }
+}
+
+/** Hides visitors' addresses. Also applies the filter `services`, which older nodes do not know. */
+function withoutVisitors(batch: NodeLogBatch, services: ReadonlySet<string>): NodeLogBatch {
+  const entries = batch.entries.filter(({ Service }) => services.has(Service))
+  return { ...batch, entries: entries.map(entry => ({ ...entry, Client: '' })) }
 }
 
 function addNodeToEntries({ name }: LogNode, { entries }: NodeLogBatch): readonly AccessLogEntry[] {

@@ -21,7 +21,8 @@ export interface TrafficDeps {
   readonly clock: Clock
 }
 
-type RouteTrafficSums = RouteTraffic & Readonly<Record<'Requests' | 'ClientErrors' | 'ServerErrors', number[]>>
+type RouteTrafficSums = RouteTraffic &
+  Readonly<Record<'Requests' | 'ClientErrors' | 'ServerErrors' | 'Unanswered', number[]>>
 
 /**
  * Sums the request counts of each route over all nodes.
@@ -76,9 +77,9 @@ class TrafficTable {
     for (const [name, minutes] of Object.entries(backends)) {
       const route = this.#routes.get(name)
       if (route === undefined) continue
-      const { Requests, ClientErrors, ServerErrors } = this.#sumsOf(route)
+      const { Requests, ClientErrors, ServerErrors, Unanswered } = this.#sumsOf(route)
       for (const [age, ...counts] of minutes)
-        for (const [column, sums] of [Requests, ClientErrors, ServerErrors].entries()) {
+        for (const [column, sums] of [Requests, ClientErrors, ServerErrors, Unanswered].entries()) {
           const at = TRAFFIC_WINDOW_MINUTES - 1 - age
           if (at in sums) sums[at] = (sums[at] ?? 0) + (counts[column] ?? 0)
         }
@@ -99,6 +100,7 @@ class TrafficTable {
       Requests: zeros(),
       ClientErrors: zeros(),
       ServerErrors: zeros(),
+      Unanswered: zeros(),
     }
     this.#sums.set(key, sums)
     return sums

@@ -16,6 +16,7 @@ const PROBE_REQUEST_SHAPE = object({
 const LOG_REQUEST_SHAPE = object({
   target: 'string',
   statuses: STRINGS,
+  services: STRINGS,
   sinceMs: 'number',
   untilMs: 'number',
   tail: 'integer',

@@ -62,8 +62,14 @@ export interface RawAccessLogLine {
   readonly retries: string
   /** Cause of a 503: `auth` if the authentication service did not respond, or RETRY_AFTER_CAUSE. */
   readonly cause?: string
+  /**
+   * For agent/monitor/request-counts.c, in one field to keep the lines short. `requestMs` passed before the request was
+   * passed on, and `transferMs` after the response began; it is -1 if no task responded.
+   */
+  readonly counts?: readonly [isProbe: number, requestMs: number, transferMs: number, uploadBytes: number]
 }
 
+/** agent/monitor/request-counts.c relies on the order of the fields. */
 const LOG_FIELD_FORMATS: Readonly<Record<keyof RawAccessLogLine, string>> = {
   time: '"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]"',
   client: `"%[${CLIENT_IP_EXPRESSION}]"`,
@@ -80,6 +86,7 @@ const LOG_FIELD_FORMATS: Readonly<Record<keyof RawAccessLogLine, string>> = {
   end: '"%ts"',
   retries: '"%rc"',
   cause: '"%[var(txn.cause)]"',
+  counts: '[%[var(txn.check,0)],%TR,%Td,%U]',
 }
 
 /** Rules of a frontend: one line of JSON for each request, without the query, which may hold secrets. */

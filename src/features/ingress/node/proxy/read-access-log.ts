@@ -1,3 +1,4 @@
+import { UNANSWERED_AFTER_MS, UPLOAD_BYTES_MIN } from '../../../../api/swarm/response-times.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { matchesStatus, TRAFFIC_WINDOW_MINUTES, type AccessLogEntry } from '../../model.ts'
 import type { AccessLogFiles, LogLine, LogPosition } from './access-log-files.ts'
@@ -54,6 +55,8 @@ export interface LogFilter {
   readonly target: string
   /** Status patterns such as `404` and `5xx`; empty matches all. */
   readonly statuses: readonly string[]
+  /** Only requests to these services; absent: all. */
+  readonly services?: readonly string[] | undefined
   readonly sinceMs?: number | undefined
   readonly untilMs?: number | undefined
 }
@@ -133,17 +136,19 @@ function* inBatches(whole: NodeLogBatch, before = whole.position): Iterable<Node
 
 function filterEntries(
   lines: readonly LogLine[],
-  { target, statuses, sinceMs = 0, untilMs = Infinity }: LogFilter,
+  { target, statuses, services, sinceMs = 0, untilMs = Infinity }: LogFilter,
   names: LogSources['names'],
 ): { readonly entries: Omit<AccessLogEntry, 'Node'>[]; readonly dropped: number } {
   const entries: Omit<AccessLogEntry, 'Node'>[] = []
   const host = target.toLowerCase().replace(/\.$/, '')
+  const visible = services && new Set(services)
   let dropped = 0
   for (const line of lines) {
     if (line.at < sinceMs || line.at > untilMs) continue
     if ('dropped' in line) dropped += line.dropped
     else if (statuses.length === 0 || statuses.some(status => matchesStatus(status, statusOf(line)))) {
       const entry = toLogEntry(line, names)
+      if (visible?.has(entry.Service) === false) continue
       if (target === '' || entry.Service === target || matchesHost(host, entry.Host)) entries.push(entry)
     }
   }
@@ -196,6 +201,13 @@ export function statusOf({ status, end }: RawAccessLogLine): number {
   return /^C[QCH]/.test(end) ? 0 : Math.max(0, status)
 }
 
+/** Whether the visitor left after waiting for a response. agent/monitor/request-counts.c has the same rule. */
+function isUnanswered(line: RawAccessLogLine): boolean {
+  const [probe = 0, requestMs = 0, , uploadBytes = 0] = line.counts ?? []
+  const hasWaited = line.ms - Math.max(0, requestMs) >= UNANSWERED_AFTER_MS
+  return statusOf(line) === 0 && hasWaited && probe === 0 && uploadBytes < UPLOAD_BYTES_MIN
+}
+
 /** HAProxy's termination state (section 8.5 of its configuration manual) in words; empty for the normal end. */
 function terminationText(state: string, status: number, hasTask: boolean): string {
   // The relay (the backup server) and no-answer.lua mask the real state, so infer it from the status.
@@ -209,7 +221,13 @@ function terminationText(state: string, status: number, hasTask: boolean): strin
 }
 
 /** A backend's counts for one minute. `age` 0 is the last 60 s; it is relative because node clocks may differ. */
-type MinuteCounts = readonly [age: number, requests: number, clientErrors: number, serverErrors: number]
+type MinuteCounts = readonly [
+  age: number,
+  requests: number,
+  clientErrors: number,
+  serverErrors: number,
+  unanswered?: number,
+]
 
 export interface NodeTraffic {
   /** Counts by backend name. Minutes without requests are omitted. */
@@ -221,7 +239,8 @@ export interface NodeTraffic {
 /** Counts the last hour of the access log, which unlike HAProxy's counters outlasts reloads. */
 export async function countRequests(files: Pick<AccessLogFiles, 'backwards'>, nowMs: number): Promise<NodeTraffic> {
   const sinceMs = nowMs - TRAFFIC_WINDOW_MINUTES * MINUTE_MS
-  const backends = new Map<string, Map<number, [number, number, number, number]>>()
+  type Counts = [number, number, number, number, number]
+  const backends = new Map<string, Map<number, Counts>>()
   let [droppedMs, beganMs, count] = [0, 0, 0]
   for await (const { lines, end } of files.backwards()) {
     for (const line of lines) {
@@ -230,12 +249,13 @@ export async function countRequests(files: Pick<AccessLogFiles, 'backwards'>, no
       // Only backends of routes have a colon in their names.
       else if (line.route.includes(':')) {
         const age = Math.max(0, Math.floor((nowMs - line.at) / MINUTE_MS))
-        const minutes = backends.get(line.route) ?? new Map<number, [number, number, number, number]>()
-        const counts = minutes.get(age) ?? [age, 0, 0, 0]
+        const minutes = backends.get(line.route) ?? new Map<number, Counts>()
+        const counts = minutes.get(age) ?? [age, 0, 0, 0, 0]
         backends.set(line.route, minutes.set(age, counts))
         const status = statusOf(line)
         counts[1]++
         if (status >= 400) counts[status < 500 ? 2 : 3]++
+        if (isUnanswered(line)) counts[4]++
       }
     }
     // A log file's number is its creation time.
