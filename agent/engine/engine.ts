@@ -14,6 +14,7 @@ import type {
   Volume,
   VolumeCreateOptions,
 } from '../../src/api/engine/engine-json.ts'
+import type { KillFacts } from '../../src/api/swarm/memory-kill.ts'
 import type { AttachOptions, ExecConfig, LogOptions, WaitCondition } from '../../src/api/engine/engine-calls.ts'
 import type { BuildCacheRecord, BuildMessage, BuildRequest } from '../../src/api/engine/build-request.ts'
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
@@ -102,6 +103,8 @@ export interface Containers {
   /** Removes a link on the default bridge, named "linker/alias". */
   removeLink?(ref: string): Promise<void>
   inspect(ref: string, options?: { readonly size?: boolean }): Promise<ContainerInspectResponse>
+  /** The kill for memory that ended the container; undefined if it ended for another reason. */
+  fatalKill?(ref: string): KillFacts | undefined
   list(options: ContainerListOptions): Promise<readonly ContainerSummary[]>
   /**
    * Resolves once the wait is registered, so that no later exit is missed. `result` resolves when the condition holds.

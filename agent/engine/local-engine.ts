@@ -8,12 +8,13 @@ import type { ConnectableContainers, ContainerNetworks } from '../network/contai
 import type { Networks } from '../network/networks.ts'
 import type { BuilderParts, EngineBuilder } from './builder-parts.ts'
 import { staleBindWarnings } from './container/stale-binds.ts'
-import { CgroupUsages, type CgroupUsage } from './container/cgroup-usage.ts'
+import { CgroupUsages, type ContainerUsage } from './container/cgroup-usage.ts'
+import type { MemoryKills } from './container/run/memory-kills.ts'
 import { commitContainer } from './container/commit-container.ts'
 import type { ApiSocket, SocketOwner } from './container/create/bind-sources.ts'
 import type { DefaultLog } from './container/create/container-creator.ts'
 import type { ContainerDefaults } from './container/create/container-defaults.ts'
-import { imagesOf, isTask, isUp } from './container/record/container-record.ts'
+import { imagesOf, isUp } from './container/record/container-record.ts'
 import { ContainerTable } from './container/record/container-table.ts'
 import { endContainers, type EndContainersOptions } from './container/run/end-containers.ts'
 import { restoreContainers } from './container/run/restore.ts'
@@ -132,8 +133,9 @@ export interface LocalEngine extends Engine {
   readonly drivers: () => Drivers
   /** As drivers(), but also contacts new volume plugins. */
   readonly findDrivers: () => Promise<Drivers>
-  /** Counters and labels of the running containers of tasks. */
-  readonly taskUsages: () => readonly (CgroupUsage & { readonly labels: Readonly<Record<string, string>> })[]
+  /** Counters of the running containers. */
+  readonly usages: () => readonly ContainerUsage[]
+  readonly memoryKills: Pick<MemoryKills, 'run' | 'subscribe'>
   readonly volumeIndex: VolumeIndex
   readonly keptVolumes: KeptVolumes
   readonly volumeArchives: VolumeArchives
@@ -190,14 +192,14 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     appArmor,
     plugins,
     eventLog: events,
-    taskUsages: () => {
-      const running = table.all().filter(({ record, state }) => isUp(state) && isTask(record))
-      return usages
-        .read(running.map(container => runner.cgroupPath(container)))
-        .flatMap((usage, at) =>
-          usage === undefined ? [] : { ...usage, labels: running[at]?.record.config.Labels ?? {} },
-        )
+    usages: () => {
+      const running = table.all().filter(({ state }) => isUp(state))
+      const counters = usages.read(running.map(container => runner.cgroupPath(container)))
+      return running.flatMap(({ record: { id, name, config } }, at) =>
+        counters[at] === undefined ? [] : { ...counters[at], id, name, labels: config.Labels ?? {} },
+      )
     },
+    memoryKills: parts.memoryKills,
     volumeIndex: volumes.index,
     keptVolumes: volumes.kept,
     volumeArchives: new VolumeArchives({ volumes, trees: parts.trees, kernel: options.kernel }),

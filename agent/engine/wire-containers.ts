@@ -22,6 +22,7 @@ import { readProcessActivity } from './container/process-activity.ts'
 import { Lifecycle } from './container/run/lifecycle.ts'
 import { LocalExecs } from './container/run/local-execs.ts'
 import { taskLogOf } from './container/run/container-log-config.ts'
+import { MemoryKills } from './container/run/memory-kills.ts'
 import { MountSources } from './container/run/mount-sources.ts'
 import type { EngineNetworking, LocalEngineOptions } from './local-engine.ts'
 import { KeptLogs, type KeptLogSupport } from './log/kept/kept-logs.ts'
@@ -84,7 +85,8 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
   const processes = createProcesses(options, stores, logs)
   const parts = { ...stores, networking, logs, roots, namespaces, processes }
   const runner = createRunner(options, parts)
-  const { execs, lifecycle, health } = createLifecycle(options, parts, runner)
+  const memoryKills = new MemoryKills({ table, runner, cgroups: kernel.cgroups, clock, tasks })
+  const { execs, lifecycle, health } = createLifecycle(options, parts, runner, memoryKills)
   const runtimeNames = [
     runtimes.standard.name,
     ...[...runtimes.byName.keys()].filter(name => name !== runtimes.standard.name),
@@ -115,6 +117,7 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
     execs,
     lifecycle,
     health,
+    memoryKills,
     runtimeNames,
     files,
     containers,
@@ -183,6 +186,7 @@ function createLifecycle(
   options: LocalEngineOptions,
   deps: Deps,
   runner: ContainerRunner,
+  memoryKills: MemoryKills,
 ): { readonly execs: LocalExecs; readonly lifecycle: Lifecycle; readonly health: HealthMonitor } {
   const { kernel, clock, random, logger } = options
   const { table, launcher, tasks, logs, volumes, snapshotter, events, images } = deps
@@ -204,6 +208,7 @@ function createLifecycle(
     },
   })
   const lifecycle = new Lifecycle({
+    memoryKills,
     runner,
     health,
     databases,

@@ -421,7 +421,8 @@ export class ContainerController implements Controller {
     const container = await this.#require()
     const { State: state } = container
     if (verdictOf(container) !== 'ended') return false
-    if ((state?.ExitCode ?? 0) !== 0) throw taskExit(state?.ExitCode ?? 0, causeOf(state))
+    const kill = this.#around.engine.containers.fatalKill?.(container.Id ?? this.#name)
+    if ((state?.ExitCode ?? 0) !== 0) throw taskExit(state?.ExitCode ?? 0, causeOf(state?.Error, kill))
     if (state?.Error) throw new ShoalError('unknown', 'task-exited', `task: ${state.Error}`)
     return true
   }

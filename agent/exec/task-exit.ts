@@ -1,5 +1,5 @@
+import { killError, type KillFacts } from '../../src/api/swarm/memory-kill.ts'
 import { nonZeroExit } from '../../src/api/swarm/status-messages.ts'
-import { OUT_OF_MEMORY } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
 /** Error of a task whose process exited with a status other than 0, or that was stopped as unhealthy. */
@@ -8,8 +8,6 @@ export function taskExit(exitCode: number, cause: string): ShoalError {
 }
 
 /** Why a container has ended, beside its exit status; empty if that is not known. */
-export function causeOf(
-  state: { readonly OOMKilled?: boolean | null; readonly Error?: string | null } | null | undefined,
-): string {
-  return state?.Error || (state?.OOMKilled === true ? OUT_OF_MEMORY : '')
+export function causeOf(error: string | null | undefined, kill: KillFacts | undefined): string {
+  return error || (kill === undefined ? '' : killError(kill))
 }

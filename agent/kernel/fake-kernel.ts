@@ -145,6 +145,10 @@ export class FakeCgroups implements KernelCgroups {
       this.files.set(this.filePath(cgroup, controller, 'cgroup.events'), `populated 1\nfrozen ${text}\n`)
   }
 
+  memoryKills(): number {
+    return [...this.files.values()].reduce((sum, text) => sum + Number(/^oom_kill (\d+)/m.exec(text)?.[1] ?? 0), 0)
+  }
+
   pids(): readonly number[] {
     return []
   }

@@ -204,6 +204,8 @@ export interface KernelCgroups {
   writeSlowly(cgroup: string, controller: CgroupController, file: string, text: string): Promise<void>
   /** Creates a cgroup and its parents with these controllers. One that exists is fine. */
   create(cgroup: string, controllers: readonly CgroupController[]): void
+  /** How many processes the kernel has killed for memory since it started, in any cgroup. */
+  memoryKills(): number
   /** Processes in the cgroup and its descendants, which a container may create. */
   pids(cgroup: string): readonly number[]
   /**

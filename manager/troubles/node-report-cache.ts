@@ -1,7 +1,9 @@
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
-import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
+import { hasManyErrors, RESPONSE_COUNTS_MAX, SHORTAGES_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import { printableLine } from '../../src/base/text/printable.ts'
 
+const NAME_LENGTH_MAX = 200
 const FAILURE_LENGTH_MAX = 1_000
 /** Number of heartbeat periods after which a node's report expires. */
 const PERIODS_KEPT = 4
@@ -29,7 +31,7 @@ export class NodeReportCache {
     else {
       const responses = report.responses.slice(0, RESPONSE_COUNTS_MAX)
       const bounded = { ...report, responses, backupFailure: report.backupFailure.slice(0, FAILURE_LENGTH_MAX) }
-      this.#reports.set(nodeId, { report: bounded, atMs: this.#clock.monotonicMs() })
+      this.#reports.set(nodeId, { report: withBoundedShortages(bounded), atMs: this.#clock.monotonicMs() })
     }
     return this.#watched
   }
@@ -68,4 +70,17 @@ export class NodeReportCache {
     this.#watched = responses.map(({ service }) => service)
     return { responses, reports }
   }
+}
+
+function withBoundedShortages(report: NodeReport): NodeReport {
+  if (report.shortages === undefined) return report
+  const name = (text: string): string => printableLine(text.slice(0, NAME_LENGTH_MAX))
+  const { kills, throttledServiceIds, isSaturated, busiest } = report.shortages
+  const shortages = {
+    kills: kills.slice(0, SHORTAGES_MAX).map(kill => ({ ...kill, largestUser: name(kill.largestUser) })),
+    throttledServiceIds: throttledServiceIds.slice(0, SHORTAGES_MAX),
+    isSaturated,
+    busiest: name(busiest),
+  }
+  return { ...report, shortages }
 }

@@ -1,9 +1,9 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
+import { killCauseIn, killReasonIn, killRemedy } from '../../src/api/swarm/memory-kill.ts'
 import { exitIn } from '../../src/api/swarm/status-messages.ts'
 import { isOutOfMemory, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { binarySize } from '../../src/base/human-size.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 const EXIT_CODE_MEANINGS: Readonly<Record<string, string>> = {
@@ -55,7 +55,11 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
         `Correct what the error names; "shoal service ps --no-trunc ${service}" has all of it.` +
         (hasLogin ? renew : ''),
     }
-  if (isOutOfMemory(task)) return outOfMemory(task, service, `${who} was killed with exit status ${status}`)
+  if (isOutOfMemory(task))
+    return {
+      cause: `${who} was killed for memory, with exit status ${status}: ${killReasonIn(error)}.`,
+      remedy: killRemedy(killCauseIn(error), service),
+    }
   if (isUnhealthy)
     return {
       cause: `${who} failed its health check, and was stopped with exit status ${status}.`,
@@ -65,19 +69,4 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
     }
   const meaning = EXIT_CODE_MEANINGS[status]
   return { cause: `${who} ended with exit status ${status}${meaning ? ` (${meaning})` : ''}.`, remedy: logs }
-}
-
-function outOfMemory({ spec }: Task, service: string, killed: string): Explanation {
-  const limit = spec?.resources?.limits?.memoryBytes ?? 0
-  return limit > 0
-    ? {
-        cause: `${killed}: it used more than its memory limit of ${binarySize(limit, 4)}.`,
-        remedy: `Raise the limit: "shoal service update --limit-memory SIZE ${service}".`,
-      }
-    : {
-        cause: `${killed}: its node ran out of memory.`,
-        remedy:
-          'Reserve what it needs, so that it gets a node with room: ' +
-          `"shoal service update --reserve-memory SIZE ${service}".`,
-      }
 }

@@ -4,6 +4,7 @@ import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import {
   isAtLeast,
   isAtMost,
+  isOutOfMemory,
   isTaskDesired,
   isTaskLive,
   isTaskServing,
@@ -35,6 +36,8 @@ export interface ServiceTaskSummary extends SlotSummary {
   readonly waiting: readonly Task[]
   /** The last task of each failed slot that will not be restarted. */
   readonly abandoned: readonly Task[]
+  /** The stored tasks that were killed for memory. */
+  readonly killed: readonly Task[]
   /** The slots that have had a failure or an exit, and have a replacement task. */
   readonly retried: ReadonlySet<string>
   /** Whether the service has a task that should run and has not terminated. */
@@ -73,7 +76,8 @@ export function summarizeServiceTasks(
   }
   const abandoned = lacksTasks(service, tasks, failed.size) ? [...failed.values()].filter(hasLimitedRestarts) : []
   waiting.sort((a, b) => dueMs(a) - dueMs(b))
-  return { service, running, waiting, abandoned, retried, isActive, ...summarizeSlots(tasks, crashedSlots) }
+  const killed = tasks.filter(isOutOfMemory)
+  return { service, running, waiting, abandoned, killed, retried, isActive, ...summarizeSlots(tasks, crashedSlots) }
 }
 
 function summarizeSlots(tasks: readonly Task[], crashed: ReadonlySet<string>): SlotSummary {

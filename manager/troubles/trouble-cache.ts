@@ -39,7 +39,7 @@ export interface TroubleCacheDeps {
  */
 export class TroubleCache implements TroubleSource {
   readonly #deps: TroubleCacheDeps
-  #response: ListTroublesResponse = {}
+  #response: ListTroublesResponse = { notes: [] }
   #monitor: TroubleMonitor | undefined
   #quorumSinceMs: number
 
@@ -115,6 +115,7 @@ export class TroubleCache implements TroubleSource {
         reachableManagers,
         leader: '',
       }),
+      notes: [],
     }
   }
 

@@ -1,6 +1,6 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
-import type { ClusterCounts } from '../../src/api/generated/troubles.ts'
+import type { ClusterCounts, TroubleNote } from '../../src/api/generated/troubles.ts'
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { openPortsNote } from '../../src/api/swarm/labels/closed-ports.ts'
@@ -17,6 +17,7 @@ import type { NodeReportCache } from './node-report-cache.ts'
 import { replicaFindings } from './replica-findings.ts'
 import { responseFindings } from './response-findings.ts'
 import { routeFindings } from './route-findings.ts'
+import { cpuNotes, memoryKillFindings, withLargestUsers } from './shortage-findings.ts'
 import { siteFindings } from './site-findings.ts'
 import { taskFindings } from './task-findings.ts'
 import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.ts'
@@ -32,6 +33,7 @@ export class TroubleDetector {
   readonly #features: readonly TroubleHooks[]
   /** Ids of the services whose stored tasks have yet to be searched for crashes. */
   #unread = new Set<string>()
+  #notes: readonly TroubleNote[] = []
 
   constructor(features: readonly TroubleHooks[]) {
     this.#features = features
@@ -40,6 +42,11 @@ export class TroubleDetector {
   /** Whether a finding may appear without a store change, because recent crashes or restart delays are tracked. */
   get hasRecentCrashes(): boolean {
     return !this.#crashes.isEmpty
+  }
+
+  /** The notes of the last find(). */
+  get notes(): readonly TroubleNote[] {
+    return this.#notes
   }
 
   follow({ view, changes }: StoreCommit): void {
@@ -80,6 +87,7 @@ export class TroubleDetector {
     )
     const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), servicesWithHttpErrors)
     this.#crashes.prune(context.nowMs)
+    this.#notes = cpuNotes(context.view, reports)
     const summaries = this.#summariesOf(context.view)
     const found: readonly Finding[] = [
       ...nodeFindings(context, managers, reports),
@@ -87,6 +95,7 @@ export class TroubleDetector {
       ...updateFindings(context, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
       ...summaries.flatMap(summary => taskFindings(context, summary, this.#crashes.of(summary.service.id))),
       ...summaries.flatMap(summary => replicaFindings(context, summary, this.#lastFailure(summary.service.id, 0))),
+      ...memoryKillFindings(context, summaries, reports),
       ...routeFindings(context, summaries, this.#routeCache),
       ...siteFindings(context, reports),
       ...responseFindings(context, responses, this.#routeCache),
@@ -96,7 +105,7 @@ export class TroubleDetector {
     ]
     return this.#features.reduce(
       (all, feature) => feature.adjustTroubles?.(context, all, this.#routeCache) ?? all,
-      found,
+      withLargestUsers(context.view, found, reports),
     )
   }
 

@@ -139,6 +139,7 @@ export class TroubleMonitor implements LeaderService {
         isSettled: isNewCluster || clock.monotonicMs() - this.#startedMs >= SETTLE_MS,
       },
       counts: this.#detector.count(view, managers, nodeId),
+      notes: this.#detector.notes,
     })
   }
 }

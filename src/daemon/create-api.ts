@@ -61,7 +61,7 @@ export function createApi(host: Host, member: Member, deps: ApiDeps): HttpServer
     managerStatus: () => swarm.managerStatus(),
     load: () => sampler.latest,
     troubles: async () => (await swarm.manager().unary(TROUBLES_RPC.list, {}, { timeoutMs: SCRAPE_MS })).list,
-    taskLabels: () => engine.taskUsages().map(({ labels }) => labels),
+    taskLabels: () => engine.usages().map(({ labels }) => labels),
     control,
     clock,
   })

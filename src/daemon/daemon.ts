@@ -82,6 +82,7 @@ export class Daemon implements AsyncDisposable {
       listening.team = this.#own(await NODE_HOOKS.openDashboard(config.dashboard, deps))
     await engine.restore({ stopsRunning: !config.liveRestore })
     for (const warning of engine.staleBindWarnings()) logger.warn(warning)
+    work.run('watch for kills for memory', signal => engine.memoryKills.run(signal))
     work.run('sample the load', signal => host.sampler.run(signal))
     work.run('repair the network settings', signal => repairHost(host, signal))
     await member.diskPressureManager.resume()

@@ -22,6 +22,7 @@ import type { Host } from './host.ts'
 import { createNodeCsi } from './node-csi.ts'
 import type { AgentDeps, AgentIngress, DiskPressureControl } from './node-feature.ts'
 import { createTaskApi } from './task-access/task-api.ts'
+import { ShortageWatch } from './load/shortage-watch.ts'
 import { startNodeReporter } from './troubles/node-reporter.ts'
 
 const READY_POLL_MS = 20
@@ -54,8 +55,10 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const ingress = AGENT_HOOKS.createIngress(deps, () => [agent.state.managerAddress, ...known.map(({ addr }) => addr)])
   const { executor, volumes, csi, pulls } = await createExecutor(deps, options, ingress, () => agent)
   const api = createNodeApi(deps)
+  const shortages = new ShortageWatch(parts)
   const nodeReporter = startNodeReporter({
     ...parts,
+    shortages,
     processes: parts.kernel.processes,
     networks: parts.engine.networks,
     execRoot: parts.config().execRoot,
@@ -107,6 +110,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     async [Symbol.asyncDispose]() {
       for (const user of [nodeReporter, parts.selfCheck, ...services.toReversed(), volumes])
         await user[Symbol.asyncDispose]()
+      shortages[Symbol.dispose]()
       attachments.connect(undefined)
       pulls.offerToBuilds(false)
       parts.onAgent?.(undefined)

@@ -1,29 +1,49 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import type { CgroupController, KernelCgroups } from '../../kernel/kernel.ts'
+import { PEAK_FILES } from './run/memory-kills.ts'
+import { ThreadWaits } from './thread-waits.ts'
 
-/** Cumulative CPU time, and memory without reclaimable page cache, as in `docker stats`. */
+/** Cumulative CPU time, and memory without inactive page cache, as in `docker stats`. */
 export interface CgroupUsage {
   readonly cpuUs: number
   readonly memoryBytes: number
 }
 
-interface Counter {
-  readonly controller: CgroupController
-  readonly file: string
-  readonly pattern: RegExp
+/** All counters of a cgroup. Times and counts are cumulative. */
+export interface CgroupCounters extends CgroupUsage {
+  readonly periods: number
+  readonly throttledPeriods: number
+  readonly throttledUs: number
+  /** Time that it was ready to run but had no CPU; undefined if the kernel does not tell. */
+  readonly waitingUs: number | undefined
+  /** Memory without any page cache. */
+  readonly heldBytes: number
+  readonly cacheBytes: number
+  /** The most that it has ever used, with its page cache; 0 if the kernel does not tell. */
+  readonly highWaterBytes: number
 }
 
-/** CPU time, memory, and inactive page cache. */
-const COUNTERS: Readonly<Record<1 | 2, readonly Counter[]>> = {
+export interface ContainerUsage extends CgroupCounters {
+  readonly id: string
+  readonly name: string
+  readonly labels: Readonly<Record<string, string>>
+}
+
+/** The second file has what cpu.stat lacks: the CPU time in version 1, the time spent waiting in version 2. */
+const FILES: Readonly<Record<1 | 2, readonly (readonly [CgroupController, string])[]>> = {
   1: [
-    { controller: 'cpuacct', file: 'cpuacct.usage', pattern: /^(\d+)/ },
-    { controller: 'memory', file: 'memory.usage_in_bytes', pattern: /^(\d+)/ },
-    { controller: 'memory', file: 'memory.stat', pattern: /\ntotal_inactive_file (\d+)/ },
+    ['cpu', 'cpu.stat'],
+    ['cpuacct', 'cpuacct.usage'],
+    ['memory', 'memory.usage_in_bytes'],
+    ['memory', 'memory.stat'],
+    ['memory', PEAK_FILES[1]],
   ],
   2: [
-    { controller: 'cpu', file: 'cpu.stat', pattern: /^usage_usec (\d+)/m },
-    { controller: 'memory', file: 'memory.current', pattern: /^(\d+)/ },
-    { controller: 'memory', file: 'memory.stat', pattern: /\ninactive_file (\d+)/ },
+    ['cpu', 'cpu.stat'],
+    ['cpu', 'cpu.pressure'],
+    ['memory', 'memory.current'],
+    ['memory', 'memory.stat'],
+    ['memory', PEAK_FILES[2]],
   ],
 }
 /** memory.stat has about 2 kB. */
@@ -33,41 +53,60 @@ const FILE_BYTES_MAX = 8192
 export class CgroupUsages {
   readonly #cgroups: Pick<KernelCgroups, 'version' | 'filePath'>
   readonly #buffer = Buffer.alloc(FILE_BYTES_MAX)
-  /** Descriptors in the order of COUNTERS; undefined where the host lacks the controller. */
+  /** Descriptors in the order of FILES; undefined where the host lacks the file. */
   readonly #files = new Map<string, readonly (number | undefined)[]>()
+  readonly #waits = new ThreadWaits()
 
   constructor(cgroups: Pick<KernelCgroups, 'version' | 'filePath'>) {
     this.#cgroups = cgroups
   }
 
   /** The usage of each cgroup, or undefined if it is gone. Closes the files of cgroups that are not in the list. */
-  read(cgroups: readonly string[]): readonly (CgroupUsage | undefined)[] {
+  read(cgroups: readonly string[]): readonly (CgroupCounters | undefined)[] {
     const wanted = new Set(cgroups)
     for (const cgroup of this.#files.keys()) if (!wanted.has(cgroup)) this.#close(cgroup)
+    this.#waits.beginSample()
     // Retry once, which reopens the files: a restarted container has a new cgroup at the same path.
     return cgroups.map(cgroup => this.#readOne(cgroup) ?? this.#readOne(cgroup))
   }
 
-  #readOne(cgroup: string): CgroupUsage | undefined {
+  #readOne(cgroup: string): CgroupCounters | undefined {
     const files = this.#files.get(cgroup) ?? this.#open(cgroup)
-    const { version } = this.#cgroups
-    const [cpu, used = 0, cache = 0] = COUNTERS[version].map(({ pattern }, at) => this.#number(files[at], pattern))
-    if (cpu === undefined) return void this.#close(cgroup)
-    return { cpuUs: version === 1 ? cpu / 1000 : cpu, memoryBytes: Math.max(0, used - cache) }
+    const [cpuStat, cpuTime, used, memoryStat, peak] = files.map(fd => this.#text(fd))
+    const isV1 = this.#cgroups.version === 1
+    if ((isV1 ? cpuTime : cpuStat) === undefined) return void this.#close(cgroup)
+    const cpuUs = isV1 ? Number(cpuTime) / 1000 : valueIn(cpuStat, 'usage_usec')
+    const usedBytes = Number(used ?? 0)
+    const inactiveBytes = valueIn(memoryStat, isV1 ? 'total_inactive_file' : 'inactive_file')
+    const cacheBytes = inactiveBytes + valueIn(memoryStat, isV1 ? 'total_active_file' : 'active_file')
+    return {
+      cpuUs,
+      periods: valueIn(cpuStat, 'nr_periods'),
+      throttledPeriods: valueIn(cpuStat, 'nr_throttled'),
+      throttledUs: isV1 ? valueIn(cpuStat, 'throttled_time') / 1000 : valueIn(cpuStat, 'throttled_usec'),
+      waitingUs: isV1 ? this.#waits.read(this.#threadList(cgroup), cpuUs) : stalledUs(cpuTime),
+      memoryBytes: Math.max(0, usedBytes - inactiveBytes),
+      heldBytes: Math.max(0, usedBytes - cacheBytes),
+      cacheBytes,
+      highWaterBytes: Number(peak ?? 0),
+    }
   }
 
-  #number(fd: number | undefined, pattern: RegExp): number | undefined {
+  #threadList(cgroup: string): string {
+    return this.#cgroups.filePath(cgroup, 'cpuacct', 'tasks')
+  }
+
+  #text(fd: number | undefined): string | undefined {
     if (fd === undefined) return undefined
     try {
-      const length = readSync(fd, this.#buffer, 0, FILE_BYTES_MAX, 0)
-      return Number(pattern.exec(this.#buffer.toString('latin1', 0, length))?.[1] ?? 0)
+      return this.#buffer.toString('latin1', 0, readSync(fd, this.#buffer, 0, FILE_BYTES_MAX, 0))
     } catch {
       return undefined
     }
   }
 
   #open(cgroup: string): readonly (number | undefined)[] {
-    const files = COUNTERS[this.#cgroups.version].map(({ controller, file }) => {
+    const files = FILES[this.#cgroups.version].map(([controller, file]) => {
       try {
         return openSync(this.#cgroups.filePath(cgroup, controller, file), 'r')
       } catch {
@@ -81,5 +120,17 @@ export class CgroupUsages {
   #close(cgroup: string): void {
     for (const fd of this.#files.get(cgroup) ?? []) if (fd !== undefined) closeSync(fd)
     this.#files.delete(cgroup)
+    this.#waits.forget(this.#threadList(cgroup))
   }
+}
+
+/** The number in the line "KEY NUMBER"; 0 without one. */
+function valueIn(text: string | undefined, key: string): number {
+  return Number(new RegExp(`^${key} (\\d+)`, 'm').exec(text ?? '')?.[1] ?? 0)
+}
+
+/** The time in which some thread waited, from cpu.pressure. Kernels without pressure information lack the file. */
+function stalledUs(pressure: string | undefined): number | undefined {
+  const total = /^some .* total=(\d+)/.exec(pressure ?? '')?.[1]
+  return total === undefined ? undefined : Number(total)
 }

@@ -6,6 +6,7 @@ import type {
   FilesystemChange,
   HostConfig,
 } from '../../../src/api/engine/engine-json.ts'
+import type { KillFacts } from '../../../src/api/swarm/memory-kill.ts'
 import { abortable } from '../../../src/base/async/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -34,6 +35,7 @@ import { isActive, isUp } from './record/container-record.ts'
 import type { ContainerRoots } from './run/container-roots.ts'
 import type { ContainerTable } from './record/container-table.ts'
 import { notRunning, type Lifecycle } from './run/lifecycle.ts'
+import { fatalKillOf } from './run/memory-kills.ts'
 import { removeLink } from './run/remove-link.ts'
 import { parseSignal } from '../../kernel/signals.ts'
 import { standardFilesBytes } from './run/standard-files.ts'
@@ -182,6 +184,10 @@ export class LocalContainers implements Containers {
       nameOf: target => table.find(target)?.record.name ?? target,
     })
     return options.size === true ? { ...json, ...(await this.#sizes(container)) } : json
+  }
+
+  fatalKill(ref: string): KillFacts | undefined {
+    return fatalKillOf(this.#get(ref).state)
   }
 
   /** cAdvisor inspects a container as soon as its cgroup appears, and never names it unless it is running by then. */

@@ -75,6 +75,10 @@ export class LinuxCgroups implements KernelCgroups {
     }
   }
 
+  memoryKills(): number {
+    return Number(/\noom_kill (\d+)/.exec(this.#readFile('/proc/vmstat') ?? '')?.[1] ?? 0)
+  }
+
   pids(cgroup: string): readonly number[] {
     return this.#pidsBelow(this.#directory(cgroup, this.version === 2 || this.has('pids') ? 'pids' : 'systemd'))
   }

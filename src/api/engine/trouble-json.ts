@@ -18,6 +18,12 @@ export interface TroubleJson {
   readonly TaskID?: string
 }
 
+/** What may explain a slow service, but is no trouble: a throttled service, or a node whose CPUs stay busy. */
+export interface TroubleNoteJson {
+  readonly Subject: TroubleJson['Subject']
+  readonly Text: string
+}
+
 export interface ClusterCountsJson {
   readonly Nodes: number
   readonly ReadyNodes: number
@@ -36,8 +42,12 @@ export interface ClusterCountsJson {
 export interface TroublesJson {
   /** The responding host's role. Workers and standalone hosts know only their own troubles. */
   readonly Role: 'manager' | 'worker' | 'standalone'
-  /** Only from a manager. */
+  /** Only from a manager, and not for deployers. */
   readonly Cluster?: ClusterCountsJson
+  /** Only for a deployer: its stacks, to which the answer is limited. */
+  readonly Stacks?: readonly string[]
+  /** Absent if there are none. */
+  readonly Notes?: readonly TroubleNoteJson[]
   /** Sorted so that causes come before their effects. */
   readonly Troubles: readonly TroubleJson[]
   /** The number of troubles left out because of the list's size limit. */

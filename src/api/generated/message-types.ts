@@ -629,12 +629,15 @@ import type {
   DiskUsage,
   ListTroublesRequest,
   ListTroublesResponse,
+  MemoryKill,
   NodeReport,
   ResponseCount,
+  Shortages,
   SiteFault,
   SiteReport,
   Trouble,
   TroubleList,
+  TroubleNote,
   TroubleSubject,
   WatchedServices,
 } from './troubles.ts'
@@ -992,6 +995,7 @@ export interface MessageTypes {
   readonly MeetManagersResponse: MeetManagersResponse
   readonly MembersRequest: MembersRequest
   readonly MembersResponse: MembersResponse
+  readonly MemoryKill: MemoryKill
   readonly Meta: Meta
   readonly Mount: Mount
   readonly MoveVolumeRequest: MoveVolumeRequest
@@ -1169,6 +1173,7 @@ export interface MessageTypes {
   readonly ServiceStatus: ServiceStatus
   readonly SessionMessage: SessionMessage
   readonly SessionRequest: SessionRequest
+  readonly Shortages: Shortages
   readonly SignOn: SignOn
   readonly SigningCa: SigningCa
   readonly SiteFault: SiteFault
@@ -1244,6 +1249,7 @@ export interface MessageTypes {
   readonly TransferProgress: TransferProgress
   readonly Trouble: Trouble
   readonly TroubleList: TroubleList
+  readonly TroubleNote: TroubleNote
   readonly TroubleSubject: TroubleSubject
   readonly Trust: Trust
   readonly TryChannelRequest: TryChannelRequest

@@ -13797,7 +13797,8 @@ export const SCHEMA = {
         "ingress-unencrypted": 37,
         "credential-expiring": 38,
         "run-stuck": 39,
-        "program-hidden": 40
+        "program-hidden": 40,
+        "memory-kills": 42
        }
       },
       "TroubleSeverity": {
@@ -13938,6 +13939,75 @@ export const SCHEMA = {
         "hidden": {
          "type": "PortConflicts",
          "id": 6
+        },
+        "shortages": {
+         "type": "Shortages",
+         "id": 12
+        }
+       }
+      },
+      "MemoryKillCause": {
+       "values": {
+        "unknown": 0,
+        "limit": 1,
+        "host": 2
+       }
+      },
+      "MemoryKill": {
+       "fields": {
+        "serviceId": {
+         "type": "string",
+         "id": 1
+        },
+        "taskId": {
+         "type": "string",
+         "id": 2
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "cause": {
+         "type": "MemoryKillCause",
+         "id": 4
+        },
+        "limitBytes": {
+         "type": "uint64",
+         "id": 5
+        },
+        "peakBytes": {
+         "type": "uint64",
+         "id": 6
+        },
+        "largestUser": {
+         "type": "string",
+         "id": 7
+        },
+        "largestUserBytes": {
+         "type": "uint64",
+         "id": 8
+        }
+       }
+      },
+      "Shortages": {
+       "fields": {
+        "kills": {
+         "rule": "repeated",
+         "type": "MemoryKill",
+         "id": 1
+        },
+        "throttledServiceIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "isSaturated": {
+         "type": "bool",
+         "id": 3
+        },
+        "busiest": {
+         "type": "string",
+         "id": 4
         }
        }
       },
@@ -14068,6 +14138,18 @@ export const SCHEMA = {
         }
        }
       },
+      "TroubleNote": {
+       "fields": {
+        "subject": {
+         "type": "TroubleSubject",
+         "id": 1
+        },
+        "text": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
       "ListTroublesResponse": {
        "fields": {
         "list": {
@@ -14077,6 +14159,11 @@ export const SCHEMA = {
         "counts": {
          "type": "ClusterCounts",
          "id": 2
+        },
+        "notes": {
+         "rule": "repeated",
+         "type": "TroubleNote",
+         "id": 8
         }
        }
       },

@@ -42,6 +42,7 @@ export type TroubleKind =
   | 'credential-expiring'
   | 'run-stuck'
   | 'program-hidden'
+  | 'memory-kills'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -113,6 +114,37 @@ export interface NodeReport {
   readonly sites?: SiteReport
   /** absent: its ports hide no program of the host */
   readonly hidden?: PortConflicts
+  /** absent: its tasks have lacked neither memory nor CPU */
+  readonly shortages?: Shortages
+}
+
+/** limit: the task's own. host: the memory of the host, or of all its containers together. */
+export type MemoryKillCause = 'unknown' | 'limit' | 'host'
+
+/** A process of a task that the kernel has killed for memory. */
+export interface MemoryKill {
+  readonly serviceId: string
+  readonly taskId: string
+  readonly atMs: number
+  readonly cause: MemoryKillCause
+  /** 0: the task has no limit */
+  readonly limitBytes: number
+  /** the most that the task has used, with its page cache; 0: not known */
+  readonly peakBytes: number
+  /** on a full host, the service or container beside the task with the most memory */
+  readonly largestUser: string
+  readonly largestUserBytes: number
+}
+
+export interface Shortages {
+  /** the last few of each service, newest first */
+  readonly kills: readonly MemoryKill[]
+  /** with a task that its CPU limit holds back most of the time */
+  readonly throttledServiceIds: readonly string[]
+  /** the host's CPUs stay busy */
+  readonly isSaturated: boolean
+  /** the service or container that uses most of their time; empty: none does */
+  readonly busiest: string
 }
 
 /** problem: why visitors do not get through this node at all; empty: they do. */
@@ -165,7 +197,14 @@ export interface ClusterCounts {
   readonly backupNote?: string
 }
 
+/** What may explain a slow service, but is no trouble. */
+export interface TroubleNote {
+  readonly subject?: TroubleSubject
+  readonly text: string
+}
+
 export interface ListTroublesResponse {
   readonly list?: TroubleList
   readonly counts?: ClusterCounts
+  readonly notes: readonly TroubleNote[]
 }

@@ -66,6 +66,15 @@ export function statsRow(ref: string, stats: ContainerStatsResponse | undefined,
   }
 }
 
+/** A note if the container used up its CPU limit in most periods, which its small CPU % does not show. */
+export function throttlingNote(stats: ContainerStatsResponse | undefined): string | undefined {
+  const since = (counter: 'periods' | 'throttled_periods'): number =>
+    (stats?.cpu_stats?.throttling_data?.[counter] ?? 0) - (stats?.precpu_stats?.throttling_data?.[counter] ?? 0)
+  if (2 * since('throttled_periods') <= Math.max(0, since('periods'))) return undefined
+  const share = `${since('throttled_periods')} of ${since('periods')} periods`
+  return `Note: ${stats?.name?.replace(/^\//, '')} is throttled: it used up its CPU limit in ${share}.`
+}
+
 /** CPU usage in percent of one CPU: two busy CPUs are 200. */
 function cpuPercent({ cpu_stats: now, precpu_stats: before }: ContainerStatsResponse): number {
   const used = (now?.cpu_usage?.total_usage ?? 0) - (before?.cpu_usage?.total_usage ?? 0)

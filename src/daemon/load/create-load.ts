@@ -29,18 +29,21 @@ export interface CreateSamplerDeps {
 }
 
 export function createLoadSampler(
-  engine: Pick<LocalEngine, 'taskUsages'>,
+  engine: Pick<LocalEngine, 'usages' | 'memoryKills'>,
   dataRoot: string,
   { kernel, clock, logger, own }: CreateSamplerDeps,
 ): LoadSampler {
-  return new LoadSampler({
+  const sampler = new LoadSampler({
     host: () => hostUsage(kernel.host.clockTicksPerSecond),
-    tasks: engine.taskUsages,
+    capacity: { cpuCount: kernel.host.cpuCount, memoryTotalBytes: kernel.host.memoryBytes },
+    containers: engine.usages,
     disk: () => diskShare(dataRoot),
     kept: own(new KeptLoad({ folder: join(dataRoot, 'load'), clock, logger })),
     clock,
     logger,
   })
+  engine.memoryKills.subscribe(kill => sampler.addKill(kill))
+  return sampler
 }
 
 export function createLoadBackend(

@@ -1,28 +1,26 @@
-import type { CgroupUsage } from '../../../agent/engine/container/cgroup-usage.ts'
+import type { CgroupUsage, ContainerUsage } from '../../../agent/engine/container/cgroup-usage.ts'
+import type { ContainerKill } from '../../../agent/engine/container/run/memory-kills.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoad, TaskLoad } from '../../api/generated/load.ts'
-import type { ResourceStep, ResourceSteps } from '../../api/swarm/resource-step.ts'
+import type { HostResources, ResourceStep, ResourceSteps, TaskResources } from '../../api/swarm/resource-step.ts'
 import { LOAD_INTERVAL_MS, LOAD_SAMPLES, type LoadSeries, type NodeLoadAnswer } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { KeptLoad } from './kept-load.ts'
+import { StepMeter, TASK_ID_LABEL } from './step-meter.ts'
 
 /** CPU use is a difference, so the first sample comes this long after the first reading. */
 const FIRST_SAMPLE_MS = 1_000
 /** Ended tasks whose samples are kept, of 3 kB each; the oldest go first. */
 const ENDED_TASKS_MAX = 500
 
-/** Counters of a task's running container. */
-export interface TaskReading extends CgroupUsage {
-  readonly labels: Readonly<Record<string, string>>
-}
-
 export interface LoadSamplerDeps {
   readonly host: () => CgroupUsage
-  readonly tasks: () => readonly TaskReading[]
+  readonly capacity: Pick<HostResources, 'cpuCount' | 'memoryTotalBytes'>
+  readonly containers: () => readonly ContainerUsage[]
   /** The used fraction of the disk, from 0 to 1. */
   readonly disk: () => Promise<number>
-  readonly kept: Pick<KeptLoad, 'add' | 'history'>
+  readonly kept: Pick<KeptLoad, 'add' | 'history' | 'memoryPeak'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -30,7 +28,6 @@ export interface LoadSamplerDeps {
 interface SampledTask {
   readonly serviceId: string
   readonly ring: SampleRing
-  cpuUs: number
 }
 
 /** Samples this host and its tasks every 10 s. It keeps an hour in memory; KeptLoad stores longer history on disk. */
@@ -38,6 +35,7 @@ export class LoadSampler implements ResourceSteps {
   readonly #deps: LoadSamplerDeps
   readonly #host = new SampleRing(3)
   readonly #tasks = new Map<string, SampledTask>()
+  readonly #meter = new StepMeter()
   readonly #listeners = new Set<(step: ResourceStep) => void>()
   #before: { readonly atMs: number; readonly cpuUs: number } | undefined
   #disk = 0
@@ -56,6 +54,15 @@ export class LoadSampler implements ResourceSteps {
   subscribe(listener: (step: ResourceStep) => void): Disposable {
     this.#listeners.add(listener)
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
+  }
+
+  async memoryPeak(serviceId: string): Promise<number> {
+    return this.#deps.kept.memoryPeak(serviceId)
+  }
+
+  /** Counts a kill in the current step. */
+  addKill(kill: ContainerKill): void {
+    this.#meter.addKill(kill)
   }
 
   /** Samples until the signal aborts. */
@@ -101,31 +108,37 @@ export class LoadSampler implements ResourceSteps {
 
   #sample(number: number): void {
     this.#readDisk()
-    const [atMs, host, before] = [this.#deps.clock.monotonicMs(), this.#deps.host(), this.#before]
-    this.#before = { atMs, cpuUs: host.cpuUs }
-    const elapsedUs = before === undefined ? undefined : Math.max(1, atMs - before.atMs) * 1000
-    const tasks = this.#deps.tasks().flatMap(reading => this.#sampleTask(reading, number, elapsedUs) ?? [])
-    if (before === undefined || elapsedUs === undefined) return
-    const cpus = Math.max(0, host.cpuUs - before.cpuUs) / elapsedUs
-    this.#host.put(number, [cpus, host.memoryBytes, this.#disk])
+    const { clock, capacity, kept } = this.#deps
+    const atMs = clock.monotonicMs()
+    const { cpuUs: totalUs, memoryBytes } = this.#deps.host()
+    const usages = this.#deps.containers()
+    const before = this.#before
+    this.#before = { atMs, cpuUs: totalUs }
+    if (before === undefined) return this.#meter.begin(usages)
+    const durationMs = Math.max(1, atMs - before.atMs)
+    const { tasks, largestUsers } = this.#meter.measure(usages, durationMs * 1000)
+    const cpuUs = Math.max(0, totalUs - before.cpuUs)
+    const cpus = cpuUs / (durationMs * 1000)
+    this.#host.put(number, [cpus, memoryBytes, this.#disk])
+    const running = new Map(usages.map(usage => [usage.labels[TASK_ID_LABEL], usage]))
+    const loads = tasks.flatMap(task => {
+      const usage = running.get(task.taskId)
+      return usage === undefined ? [] : this.#putTask(task, usage.memoryBytes, number, durationMs)
+    })
     const diskPermille = Math.round(this.#disk * 1000)
-    this.#latest = { number, microCpus: Math.round(cpus * 1e6), memoryBytes: host.memoryBytes, diskPermille, tasks }
-    this.#deps.kept.add(this.#latest)
-    this.#forgetEnded(number, tasks.length)
+    this.#latest = { number, microCpus: Math.round(cpus * 1e6), memoryBytes, diskPermille, tasks: loads }
+    kept.add(this.#latest, tasks)
+    this.#forgetEnded(number, loads.length)
+    const step = { atMs: clock.nowMs(), durationMs, host: { ...capacity, cpuUs, memoryBytes, largestUsers }, tasks }
+    for (const listener of this.#listeners) listener(step)
   }
 
-  #sampleTask(reading: TaskReading, number: number, elapsedUs: number | undefined): TaskLoad | undefined {
-    const { labels, cpuUs, memoryBytes } = reading
-    const taskId = labels['com.docker.swarm.task.id'] ?? ''
-    const serviceId = labels['com.docker.swarm.service.id'] ?? ''
-    // A new or restarted container has counted from zero since the last sample.
-    const task = this.#tasks.get(taskId) ?? { serviceId, ring: new SampleRing(2), cpuUs: 0 }
-    const usedUs = cpuUs >= task.cpuUs ? cpuUs - task.cpuUs : cpuUs
-    task.cpuUs = cpuUs
+  #putTask({ taskId, serviceId, cpuUs }: TaskResources, memoryBytes: number, number: number, ms: number): TaskLoad {
+    const task = this.#tasks.get(taskId) ?? { serviceId, ring: new SampleRing(2) }
     this.#tasks.set(taskId, task)
-    if (elapsedUs === undefined) return undefined
-    task.ring.put(number, [usedUs / elapsedUs, memoryBytes])
-    return { taskId, serviceId, microCpus: Math.round((usedUs / elapsedUs) * 1e6), memoryBytes }
+    const cpus = cpuUs / (ms * 1000)
+    task.ring.put(number, [cpus, memoryBytes])
+    return { taskId, serviceId, microCpus: Math.round(cpus * 1e6), memoryBytes }
   }
 
   #forgetEnded(number: number, running: number): void {

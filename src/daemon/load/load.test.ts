@@ -12,8 +12,11 @@ function startSampler(t: TestContext) {
   const [clock, life, running] = [new FakeClock(), new AbortController(), new Map<string, number>()]
   const sampler = new LoadSampler({
     host: () => ({ cpuUs: clock.monotonicMs() * 1000, memoryBytes: 4096 }),
-    tasks: () =>
+    capacity: { cpuCount: 2, memoryTotalBytes: 8192 },
+    containers: () =>
       [...running].map(([id, sinceMs]) => ({
+        ...{ id, name: id, periods: 0, throttledPeriods: 0, throttledUs: 0, waitingUs: 0 },
+        ...{ heldBytes: 100, cacheBytes: 0, highWaterBytes: 0 },
         labels: { 'com.docker.swarm.task.id': id, 'com.docker.swarm.service.id': 's' },
         cpuUs: (clock.monotonicMs() - sinceMs) * 250,
         memoryBytes: 100,
@@ -21,6 +24,7 @@ function startSampler(t: TestContext) {
     disk: async () => 0.5,
     kept: {
       add: () => undefined,
+      memoryPeak: async () => 0,
       history: async () => ({ cluster: { cpus: [2, null, 3], memoryBytes: [1, null, 1] } }),
     },
     clock,

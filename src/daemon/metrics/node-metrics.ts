@@ -8,7 +8,7 @@ export interface NodeSources {
   /** Undefined without a manager that responds. */
   readonly managerStatus: () => Promise<ManagerStatusResponse | undefined>
   readonly load: () => NodeLoad | undefined
-  /** Labels of the running containers of tasks. */
+  /** Labels of the running containers. */
   readonly taskLabels: () => readonly Readonly<Record<string, string>>[]
 }
 

@@ -2,42 +2,53 @@ import { hostname } from 'node:os'
 import { TROUBLES_RPC } from '../../api/generated/methods.ts'
 import type { ClusterCountsJson, TroubleJson, TroublesJson } from '../../api/engine/trouble-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
-import type { ClusterCounts, Trouble } from '../../api/generated/troubles.ts'
+import type { ClusterCounts, ListTroublesResponse, Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
+import type { StackScope } from '../../api/swarm/stack-scope.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
-import { ruledRoute, VIEWER } from '../../http/access/route-rules.ts'
+import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import { managerCaller } from '../api/call-manager.ts'
 import type { FeatureApi, FeatureDeps } from '../feature.ts'
+import { deployerTroubles } from './deployer-troubles.ts'
 import { ownTroubles, restartLoops, type HostState } from './own-troubles.ts'
 
-type Deps = Pick<FeatureDeps, 'swarm' | 'engine' | 'agent' | 'diskState' | 'clock'>
+type Deps = Pick<FeatureDeps, 'swarm' | 'control' | 'engine' | 'agent' | 'diskState' | 'clock'>
 
 /** Serves the troubles: the cluster's on a manager, otherwise this host's. Their texts are safe for viewers. */
 export function troubles(deps: Deps): FeatureApi {
   return {
-    routes: [ruledRoute('GET', '/shoal/troubles', VIEWER, async ({ signal }) => json(await read(deps, signal)))],
+    routes: [
+      ruledRoute('GET', '/shoal/troubles', scoped(VIEWER), async request => {
+        const scope = scopeOf(request)
+        return json(await (scope === undefined ? read(deps, request.signal) : readStacks(deps, scope, request.signal)))
+      }),
+    ],
   }
+}
+
+async function readStacks(deps: Deps, scope: StackScope, signal: AbortSignal): Promise<TroublesJson> {
+  const all = await askManager(deps, signal)
+  const services = await deps.control.list('service', {}, signal)
+  return { ...answerToJson(deployerTroubles(all, services, scope)), Stacks: scope }
+}
+
+async function askManager({ swarm }: Deps, signal: AbortSignal): Promise<ListTroublesResponse> {
+  const message = `the list of troubles needs ${versionNeeded('resources')} on the leader: upgrade all managers`
+  const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
+  return call(TROUBLES_RPC.list, {}, signal).catch((error: unknown) => {
+    // A manager exits when it is demoted or upgraded. The second call waits for the outcome.
+    if (!hasCode(error, 'rpc-unavailable')) throw error
+    return call(TROUBLES_RPC.list, {}, signal)
+  })
 }
 
 async function read(deps: Deps, signal: AbortSignal): Promise<TroublesJson> {
   const { swarm } = deps
   if (swarm.ownManager === undefined) return hostTroubles(deps, disconnectionOf(deps))
-  const message = `the list of troubles needs ${versionNeeded('resources')} on the leader: upgrade all managers`
-  const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   try {
-    const { list, counts } = await call(TROUBLES_RPC.list, {}, signal).catch((error: unknown) => {
-      // A manager exits when it is demoted or upgraded. The second call waits for the outcome.
-      if (!hasCode(error, 'rpc-unavailable')) throw error
-      return call(TROUBLES_RPC.list, {}, signal)
-    })
-    return {
-      Role: 'manager',
-      ...(counts !== undefined && { Cluster: countsToJson(counts) }),
-      Troubles: list?.troubles.map(troubleToJson) ?? [],
-      Omitted: list?.omitted ?? 0,
-      ...(list?.isSettled !== true && { Incomplete: true }),
-    }
+    return answerToJson(await askManager(deps, signal))
   } catch (error) {
     if (isDemoted(deps, error)) return { ...(await hostTroubles(deps, disconnectionOf(deps))), Role: 'worker' }
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error
@@ -74,6 +85,22 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   return { Role, Troubles: found.map(troubleToJson), Omitted: 0 }
 }
 
+function answerToJson({ list, counts, notes }: ListTroublesResponse): TroublesJson {
+  const Notes = notes.map(({ subject, text }) => ({ Subject: subjectToJson(subject), Text: text }))
+  return {
+    Role: 'manager',
+    ...(counts !== undefined && { Cluster: countsToJson(counts) }),
+    ...(Notes.length > 0 && { Notes }),
+    Troubles: list?.troubles.map(troubleToJson) ?? [],
+    Omitted: list?.omitted ?? 0,
+    ...(list?.isSettled !== true && { Incomplete: true }),
+  }
+}
+
+function subjectToJson(subject: TroubleSubject | undefined): TroubleJson['Subject'] {
+  return { Type: subject?.type ?? '', ID: subject?.id ?? '', Name: subject?.name ?? '' }
+}
+
 function troubleToJson(trouble: Trouble): TroubleJson {
   const { id, severity, subject, sinceMs, title, cause, remedy, isEvent, taskId } = trouble
   return {
@@ -81,7 +108,7 @@ function troubleToJson(trouble: Trouble): TroubleJson {
     // Take the kind from the id, which also works for kinds that only newer versions know.
     Kind: id.slice(0, id.indexOf('/')),
     Severity: severity,
-    Subject: { Type: subject?.type ?? '', ID: subject?.id ?? '', Name: subject?.name ?? '' },
+    Subject: subjectToJson(subject),
     Since: timeText(sinceMs),
     Title: title,
     Cause: cause,

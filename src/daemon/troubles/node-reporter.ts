@@ -19,6 +19,7 @@ export interface NodeReporterDeps {
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
   readonly diskPressureManager: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
+  readonly shortages: { readonly report: NodeReport['shortages'] }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -47,8 +48,9 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       const [responses, backupFailure] = [window.counts, deps.backupFailure()]
       const { usage: disk, deleted } = deps.diskPressureManager
       const sites = deps.siteReport()
-      if (responses.length === 0 && backupFailure === '' && (disk ?? deleted ?? sites ?? hidden) === undefined)
-        return undefined
+      const shortages = deps.shortages.report
+      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages) === undefined
+      if (responses.length === 0 && backupFailure === '' && isCalm) return undefined
       return {
         responses,
         backupFailure,
@@ -56,6 +58,7 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
         ...(deleted && { deleted }),
         ...(sites && { sites }),
         ...(hidden && { hidden }),
+        ...(shortages && { shortages }),
       }
     },
     watch: services => window.watch(services),

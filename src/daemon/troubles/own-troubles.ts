@@ -68,13 +68,14 @@ export async function restartLoops(
     if (!isLooping) continue
     const name = Name.replace(/^\//, '')
     const status = State.Restarting ? `, last after exit status ${State.ExitCode}` : ''
+    const isKilled = State.OOMKilled === true && State.ExitCode === 137
     const draft: TroubleDraft = {
       kind: 'crash-loop',
       key: Id,
       subject: { type: 'container', id: Id, name },
       isCritical: true,
       title: `Container ${name} keeps crashing`,
-      cause: `It was restarted ${RestartCount} times${status}${State.OOMKilled ? ': out of memory' : ''}.`,
+      cause: `It was restarted ${RestartCount} times${status}${isKilled ? ': out of memory' : ''}.`,
       remedy: `See why in "shoal logs ${name}".`,
     }
     troubles.push(newTrouble(draft, endedMs))

@@ -1,5 +1,6 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { killCauseIn, killReasonIn } from '../../api/swarm/memory-kill.ts'
 import type { Task } from './cluster-state.ts'
 import type { Slot } from './overview.ts'
 import { duration, firstSentence, sentence, size, tagOf } from './format.ts'
@@ -9,6 +10,8 @@ const PENDING_GRACE_MS = 30_000
 const START_GRACE_MS = 300_000
 /** Troubles that say nothing about how well a service runs. */
 const ADVISORY_KINDS = ['image-available', 'image-update-stuck']
+/** Only with one of these troubles does a service "keep crashing", so that the page agrees with `shoal status`. */
+const CRASHING_KINDS = ['crash-loop', 'memory-kills']
 const UPDATE_TEXTS: Readonly<Record<string, string>> = {
   updating: 'updating',
   paused: 'update paused',
@@ -73,7 +76,10 @@ export function serviceHealth(facts: ServiceFacts, context: HealthContext): Heal
     const slot = faulty ?? slots.find(({ isServing }) => !isServing)
     const lost = slot && lostNodeOf(slot, context.nodes)
     if (lost !== undefined) return { level, reason: `its node ${lost.name} is down`, slot, lostNodeId: lost.id }
-    const reason = slot ? slotReason(slot, context.nowMs) : firstSentence(troubles[0]?.Cause ?? 'it has no task')
+    const isCrashing = troubles.some(({ Kind }) => CRASHING_KINDS.includes(Kind))
+    const reason = slot
+      ? slotReason(slot, isCrashing, context.nowMs)
+      : firstSentence(troubles[0]?.Cause ?? 'it has no task')
     return { level, reason: reason + updateNote(service), slot }
   }
   const withoutFault = (level: HealthLevel): Health => ({ level: context.isStale ? 'unknown' : level, reason: '' })
@@ -121,12 +127,12 @@ function lostNodeOf({ task, attempts }: Slot, nodes: HealthContext['nodes']): No
   return node?.state === 'down' ? node : undefined
 }
 
-function slotReason({ task, failures, service }: Slot, nowMs: number): string {
+function slotReason({ task, failures, service }: Slot, isCrashing: boolean, nowMs: number): string {
   if (task.phase === 'pending' && task.error !== '') return task.error
   if (task.hasEnded) return `${shortFailure(task, service)}, and was not restarted`
   const [failure] = failures
-  if (failure !== undefined)
-    return `${failures.length > 1 ? 'keeps crashing' : 'restarted'}: ${shortFailure(failure, service)}`
+  const restarted = failures.length > 1 ? `restarted ${failures.length} times` : 'restarted'
+  if (failure !== undefined) return `${isCrashing ? 'keeps crashing' : restarted}: ${shortFailure(failure, service)}`
   if (task.error !== '') return task.error
   if (task.phase === 'running') return 'its task is out of rotation'
   return `its task is still ${task.phase} after ${duration(nowMs - task.createdMs)}`
@@ -142,18 +148,20 @@ function updateNote(service: ServiceRow): string {
 
 /** Why a task ended, as a sentence. */
 export function failureReason(task: Task, service: ServiceRow): string {
-  if (!task.isOutOfMemory) return sentence(shortFailure(task, service))
-  if (!task.isCurrent) return 'Killed: out of memory.'
-  return service.limit.memoryBytes > 0
-    ? `Killed: it used more than its memory limit of ${size(service.limit.memoryBytes)}.`
-    : 'Killed: its node ran out of memory.'
+  return task.isOutOfMemory ? `Killed for memory: ${killReasonIn(task.error)}.` : sentence(shortFailure(task, service))
+}
+
+/** Whether a task was killed at its own memory limit, so that a higher one helps. */
+export function isOverLimit(task: Task | undefined): boolean {
+  return task?.isOutOfMemory === true && killCauseIn(task.error) === 'limit'
 }
 
 /** Why a task ended, in a few words. */
 export function shortFailure({ isOutOfMemory, isCurrent, error, state }: Task, { limit }: ServiceRow): string {
   if (state === 'complete') return 'exited with status 0'
   if (error.endsWith('unhealthy container')) return 'failed its health check'
+  if (isOutOfMemory && killCauseIn(error) === 'host') return killReasonIn(error)
   if (isOutOfMemory)
-    return `out of memory${isCurrent && limit.memoryBytes > 0 ? ` (limit ${size(limit.memoryBytes)})` : ''}`
+    return `out of memory${isCurrent && killCauseIn(error) === 'limit' ? ` (limit ${size(limit.memoryBytes)})` : ''}`
   return (error || state).replace(/^task: non-zero exit \((\d+)\)/, 'exited with status $1').replace('dockerexec: ', '')
 }

@@ -59,8 +59,9 @@ function failures(...tasks: readonly TaskRow[]): readonly string[] {
 }
 
 test('a task counts as failing between its restarts, until it has run for a minute or its spec has changed', () => {
-  const killed = [100, 90].map(agoS => task('failed', TASK_CURRENT | TASK_OUT_OF_MEMORY, agoS))
-  const reason = 'Killed: it used more than its memory limit of 256 MiB.'
+  const error = 'task: non-zero exit (137): out of memory: its node ran out of memory'
+  const killed = [100, 90].map(agoS => task('failed', TASK_CURRENT | TASK_OUT_OF_MEMORY, agoS, error))
+  const reason = 'Killed for memory: its node ran out of memory.'
   assert.deepEqual(failures(...killed, task('running', LIVE, 5)), [reason, reason])
   assert.deepEqual(failures(...killed, task('running', LIVE, 70)), [])
   assert.deepEqual(failures(task('failed', TASK_OUT_OF_MEMORY, 20), task('running', LIVE, 5)), [])

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
-import { isUpdating } from '../model/health.ts'
+import { isOverLimit, isUpdating } from '../model/health.ts'
 import { slotKey } from '../model/overview.ts'
 import type { TroubleGroup } from '../model/troubles.ts'
 import { counted, duration, sentence } from '../model/format.ts'
@@ -176,7 +176,7 @@ function Actions({ group: { troubles, summary } }: { readonly group: TroubleGrou
           {slot.task.phase === 'pending' ? 'Compare nodes' : 'Last lines'}
         </a>
       )}
-      {slot?.failures[0]?.isOutOfMemory && <Edit service={slot.service}>Raise the limit…</Edit>}
+      {slot && isOverLimit(slot.failures[0]) && <Edit service={slot.service}>Raise the limit…</Edit>}
       {service && isUpdating(service) && <UpdateActions service={service} />}
       {node && <RemoveNode node={node} />}
     </>

@@ -5,6 +5,7 @@ import type {
   HostConfig,
   MountPoint,
 } from '../../../../src/api/engine/engine-json.ts'
+import type { KillFacts } from '../../../../src/api/swarm/memory-kill.ts'
 import type { IdMapping } from '../../../kernel/id-mapping.ts'
 import type { ContainerSandbox } from '../../../network/container-networks.ts'
 
@@ -78,7 +79,10 @@ export interface RunState {
   readonly pid: number
   readonly exitCode: number
   readonly error: string
+  /** The kernel has killed a process of this run for memory. */
   readonly oomKilled: boolean
+  /** How many it has killed, and when and why the last. */
+  readonly memoryKills?: (KillFacts & { readonly count: number; readonly atMs: number }) | undefined
   /** RFC 3339; ZERO_TIME for never. */
   readonly startedAt: string
   readonly finishedAt: string

@@ -30,6 +30,8 @@ export class Container {
   readonly execIds = new Set<string>()
   /** Monotonic time of the last start, for the restart back-off. */
   startedAtMs = 0
+  /** How often this run has hit its memory limit, and the monotonic time at which that was last seen to rise. */
+  limitHits: { readonly count: number; readonly roseAtMs: number } | undefined
   /** Delay before the next automatic restart. */
   restartDelayMs = 0
   cancelRestart: (() => void) | undefined

@@ -58,6 +58,7 @@ export class ContainerRunner {
       const launched = await this.#bringUp(container)
       container.launched = launched
       container.startedAtMs = clock.monotonicMs()
+      container.limitHits = { count: 0, roseAtMs: -Infinity }
       await container.update({
         stoppedByUser: false,
         state: {
@@ -117,7 +118,6 @@ export class ContainerRunner {
         return false
       },
     )
-    if (exit.oomKilled) this.publish(container, 'oom')
     const health =
       container.state.health === undefined
         ? {}
@@ -130,7 +130,6 @@ export class ContainerRunner {
         status: comesBack ? 'restarting' : 'exited',
         pid: 0,
         exitCode: exit.code,
-        oomKilled: exit.oomKilled,
         error: errorOf(exit, withMachine && isTask(container.record)),
         finishedAt: isoTime(endMs),
         ...(withMachine ? { endedWithMachine: true } : {}),

@@ -17,6 +17,7 @@ import type { ContainerRunner } from './container-runner.ts'
 import type { ContainerTable } from '../record/container-table.ts'
 import { freeze, thaw } from './freezer.ts'
 import type { HealthMonitor } from './health-monitor.ts'
+import type { MemoryKills } from './memory-kills.ts'
 import { restartDelay } from '../record/restart-policy.ts'
 import { parseSignal } from '../../../kernel/signals.ts'
 
@@ -35,6 +36,7 @@ export interface LifecycleOptions {
   readonly kernel: Kernel
   readonly runner: ContainerRunner
   readonly health: HealthMonitor
+  readonly memoryKills: MemoryKills
   readonly databases: DatabaseGuard
   readonly events: EventLog
   readonly clock: Clock
@@ -242,6 +244,7 @@ export class Lifecycle {
         removes || withMachine || options.isLeft === true
           ? undefined
           : this.#restartDelay(container, { exitCode: exit.code, ranMs })
+      await this.#options.memoryKills.record(container, Number(exit.oomKilled))
       // A single write records the exit and the restart, so that a crash cannot lose one of them.
       await this.runner.finish(container, exit, { comesBack: delayMs !== undefined, withMachine })
       if (delayMs !== undefined) this.#restartIn(container, delayMs)

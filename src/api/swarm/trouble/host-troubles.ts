@@ -83,3 +83,9 @@ export function hiddenProgramTrouble(
 export function hasManyErrors({ total, errors }: ResponseCount): boolean {
   return errors > 0 && errors >= total * ERROR_SHARE
 }
+
+/** This many kills for memory within KILLS_KEPT_MS are a trouble. A node reports as many for each service. */
+export const REPEATED_KILLS = 3
+export const KILLS_KEPT_MS = 24 * 3_600_000
+/** Kills, and throttled services, in one node's report. */
+export const SHORTAGES_MAX = 60

@@ -22,6 +22,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'patch-unfinished',
   'replicas-missing',
   'crash-loop',
+  'memory-kills',
   'tasks-stopped',
   'tasks-pending',
   'update-paused',

@@ -4,7 +4,7 @@ import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
-import { listStats, statsRow } from '../../output/container-stats.ts'
+import { listStats, statsRow, throttlingNote } from '../../output/container-stats.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { containerPath } from '../../container/container-path.ts'
 
@@ -40,12 +40,13 @@ export const CONTAINER_STATS = command({
       const beganMs = context.clock.monotonicMs()
       const { stats, failures } = await read()
       const table = tableOf(stats, { ...flags, format })
-      if (flags['no-stream']) print(context, table)
+      const notes = format === undefined ? [...stats.values()].flatMap(each => throttlingNote(each) ?? []) : []
+      if (flags['no-stream']) show(context, table, notes)
       // Only named containers that are missing at the start are an error. One removed later leaves an empty row.
       if (isFirst && words.length > 0 && failures.length > 0)
         throw new ShoalError('unknown', 'some-failed', failures.join('\n'))
       if (flags['no-stream']) return
-      refresh(context, table)
+      refresh(context, table, notes)
       // A measurement takes about a second itself.
       await context.clock.sleep(Math.max(0, REFRESH_MS - (context.clock.monotonicMs() - beganMs)), context.signal)
     }
@@ -81,10 +82,17 @@ function tableOf(measured: ReadonlyMap<string, StatsIfAvailable>, options: Optio
   return renderList(listStats(rows), { format: options.format })
 }
 
+/** Notes go to stderr, so that scripts read the same table as from Docker. */
+function show(context: CliContext, table: string, notes: readonly string[]): void {
+  print(context, table)
+  for (const note of notes) context.stderr.write(`${note}\n`)
+}
+
 /** Replaces the previous table on a terminal; elsewhere prints the new one below it. */
-function refresh(context: CliContext, table: string): void {
-  if (context.stdout.isTTY !== true) return print(context, table)
+function refresh(context: CliContext, table: string, notes: readonly string[]): void {
+  if (context.stdout.isTTY !== true) return show(context, table, notes)
+  const screen = [table, ...notes].join('\n')
   context.stdout.write(
-    `${CURSOR_HOME}${table.replaceAll('\n', `${CLEAR_TO_LINE_END}\n`)}${CLEAR_TO_LINE_END}\n${CLEAR_BELOW}`,
+    `${CURSOR_HOME}${screen.replaceAll('\n', `${CLEAR_TO_LINE_END}\n`)}${CLEAR_TO_LINE_END}\n${CLEAR_BELOW}`,
   )
 }

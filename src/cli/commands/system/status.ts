@@ -35,14 +35,17 @@ export const STATUS = command({
   },
 })
 
-function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: TroublesJson, nowMs: number): string {
-  const none = Cluster === undefined ? 'No troubles on this host.' : 'No troubles.'
+function describeStatus(status: TroublesJson, nowMs: number): string {
+  const { Role, Cluster, Stacks, Notes = [], Troubles, Omitted, Incomplete } = status
+  const none = (Cluster ?? Stacks) === undefined ? 'No troubles on this host.' : 'No troubles.'
+  const scope = Stacks === undefined ? ROLE_NOTES[Role] : `Your stacks: ${printableLine(Stacks.join(', '))}`
+  const notes = [Cluster?.Note, Cluster?.BackupNote, ...Notes.map(({ Text }) => Text)]
   const isChecking = Incomplete === true && Cluster?.Leader !== ''
   // A node without its daemon reports nothing, and may turn out to be lost.
   const isCalm = Troubles.length === 0 && Cluster?.Note?.startsWith(AWAITING_RESTART) !== true
   return [
-    Cluster === undefined ? ROLE_NOTES[Role] : describeCluster(Cluster),
-    ...[Cluster?.Note, Cluster?.BackupNote].flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
+    Cluster === undefined ? scope : describeCluster(Cluster),
+    ...notes.flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),
     ...(isChecking ? [STILL_CHECKING_NOTE] : isCalm ? [none] : []),

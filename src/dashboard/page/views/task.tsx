@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { NodePlacement } from '../../../api/engine/placement-json.ts'
-import { failureReason } from '../../model/health.ts'
+import { failureReason, isOverLimit } from '../../model/health.ts'
 import type { Slot } from '../../model/overview.ts'
 import { counted, duration, sentence, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useHasRole, useLoad, useLogs } from '../dashboard.ts'
@@ -49,7 +49,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
     </>
   )
   const remedy =
-    task.phase === 'pending' ? 'Edit the reservation…' : failures[0]?.isOutOfMemory ? 'Raise the limit…' : undefined
+    task.phase === 'pending' ? 'Edit the reservation…' : isOverLimit(failures[0]) ? 'Raise the limit…' : undefined
   return (
     <>
       <Heading title={title} text={text}>
@@ -107,7 +107,7 @@ function Attempts({ slot: { service, task, attempts, failures, name } }: { reado
           <h2>{failureReason(failure, service)}</h2>
           <p>
             {counted(failures.length, 'recent failure')}, the last at {timeOfDay(failure.sinceMs)}.{' '}
-            {failure.isOutOfMemory
+            {isOverLimit(failure)
               ? 'Raise the limit, or find out in its last lines what needs the memory.'
               : 'Its last lines may show the cause.'}
           </p>
