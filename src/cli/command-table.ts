@@ -73,7 +73,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   network: 'Manage networks',
   node: 'Manage the nodes of the swarm',
   plugin: 'Manage plugins: drivers for volumes',
-  service: 'Manage services: replicated containers on a swarm',
+  service: 'Manage services (replicated containers), and ask why one is slow',
   stack: 'Manage stacks: services deployed from a Compose file',
   volume: 'Manage volumes, move them between nodes and back them up',
   secret: 'Manage secrets: passwords, keys and certificates',
@@ -107,7 +107,7 @@ const SECTIONS: Table['sections'] = {
     ['Power:', ['start', 'stop', 'restart', 'kill']],
   ],
   service: [
-    ['Common commands:', ['create', 'ls', 'ps', 'logs', 'inspect', 'scale', 'rm']],
+    ['Common commands:', ['create', 'ls', 'ps', 'logs', 'why', 'inspect', 'scale', 'rm']],
     ['Updates:', ['update', 'restart', 'rollback', 'pause', 'resume', 'updates']],
   ],
   stack: [

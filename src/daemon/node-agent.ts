@@ -51,7 +51,14 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     options.onManagers(known)
   }
   const isOfTask = (containerId: string): boolean => agent.hasContainer(containerId)
-  const deps: Deps = { ...parts, nodeId, dialer, isOfTask, call: (...call) => agent.call(...call) }
+  const deps: Deps = {
+    ...parts,
+    nodeId,
+    dialer,
+    isOfTask,
+    tasks: () => agent.tasks(),
+    call: (...call) => agent.call(...call),
+  }
   const ingress = AGENT_HOOKS.createIngress(deps, () => [agent.state.managerAddress, ...known.map(({ addr }) => addr)])
   const { executor, volumes, csi, pulls } = await createExecutor(deps, options, ingress, () => agent)
   const api = createNodeApi(deps)

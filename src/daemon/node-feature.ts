@@ -73,6 +73,8 @@ export interface AgentDeps extends HostDeps, SharedServices {
   readonly dialer: RpcDialer
   /** Makes an RPC through the agent's connection to its manager. */
   readonly call: Agent['call']
+  /** The tasks of services on this node. */
+  readonly tasks: Agent['tasks']
   /** Whether a container belongs to one of the agent's tasks. */
   readonly isOfTask: (containerId: string) => boolean
 }

@@ -2,6 +2,7 @@ import { alertsApi } from './alerts/api.ts'
 import { accessApi } from './access/api/feature.ts'
 import type { DaemonFeature } from '../daemon/feature.ts'
 import { clusterBackupsApi } from './cluster-backups/api.ts'
+import { diagnosisApi } from './diagnosis/api/feature.ts'
 import { imageUpdatesApi } from './image-updates/api.ts'
 import { ingressApi } from './ingress/api/feature.ts'
 import { previewsApi } from './previews/api.ts'
@@ -23,6 +24,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   withDowngradeWarning(followApi),
   withDowngradeWarning(previewsApi),
   withDowngradeWarning(clusterBackupsApi),
+  diagnosisApi,
   ingressApi,
   imageUpdatesApi,
   keptLogsApi,

@@ -2,6 +2,7 @@ import type { Entry } from '../cli/command/command.ts'
 import { ACCESS_ENTRIES } from './access/cli/entries.ts'
 import { ALERT_ENTRIES } from './alerts/cli/entries.ts'
 import { BACKUP_ENTRIES } from './cluster-backups/cli/entries.ts'
+import { DIAGNOSIS_ENTRIES } from './diagnosis/cli/entries.ts'
 import { FOLLOW_ENTRIES } from './follow/cli/entries.ts'
 import { IMAGE_UPDATE_ENTRIES } from './image-updates/cli/entries.ts'
 import { INGRESS_ENTRIES } from './ingress/cli/entries.ts'
@@ -15,6 +16,7 @@ export const FEATURE_COMMAND_ENTRIES: readonly Entry[] = [
   ...ACCESS_ENTRIES,
   ...ALERT_ENTRIES,
   ...BACKUP_ENTRIES,
+  ...DIAGNOSIS_ENTRIES,
   ...FOLLOW_ENTRIES,
   ...IMAGE_UPDATE_ENTRIES,
   ...INGRESS_ENTRIES,

@@ -8,6 +8,7 @@ import { CLUSTER_BACKUPS_NODE } from './cluster-backups/node/feature.ts'
 import { PUSHED_IMAGES_NODE } from './pushed-images/node/feature.ts'
 import { HostBuilds } from './pushed-images/node/host-builds.ts'
 import { ImageBlobs } from './pushed-images/node/image-blobs.ts'
+import { DIAGNOSIS_NODE } from './diagnosis/node/feature.ts'
 import { DiskPressureManager } from './disk-cleanup/node/disk-pressure-manager.ts'
 import { IMAGE_UPDATES_NODE } from './image-updates/node/feature.ts'
 import { FOLLOW_NODE } from './follow/node/feature.ts'
@@ -25,6 +26,7 @@ import { VOLUMES_NODE } from './volumes/node/volume-file-routes.ts'
 export const NODE_FEATURES: readonly NodeFeature[] = [
   ACCESS_NODE,
   CLUSTER_BACKUPS_NODE,
+  DIAGNOSIS_NODE,
   PUSHED_IMAGES_NODE,
   FOLLOW_NODE,
   IMAGE_UPDATES_NODE,

@@ -43,6 +43,7 @@ const CAPABILITIES = [
       'sent-folders',
       'service-groups',
       'restore-plans',
+      'diagnosis',
     ],
   },
 ] as const

@@ -25,6 +25,10 @@ export const EQUIVALENTS: Readonly<Record<string, string>> = {
   'service ls': 'ls, list, get, deployments',
   'service ps SERVICE': 'pods, tasks, get pods, get pod, get po, get tasks, rollout status',
   'service inspect --pretty SERVICE': 'describe, env, config get, service env',
+  'service why SERVICE':
+    'why, slow, diagnose, explain, debug, metrics, perf, latency, service stats, service top, service metrics, ' +
+    'service diagnose, service explain, service debug, service doctor, service check, service health, service slow, ' +
+    'stack why, stack stats, compose why, ingress why, ingress stats',
   'service scale SERVICE=REPLICAS': 'scale, ps scale, stack scale, service start',
   'service scale SERVICE=0': 'service stop, ps stop',
   'service restart SERVICE': 'rollout restart, ps restart, dyno restart, service redeploy, service reload',

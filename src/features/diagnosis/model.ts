@@ -42,7 +42,7 @@ export type Figures = RequestFigures & ResourceFigures
 /** A change that replaced the service's tasks, such as an update, a restart or a rollback. Scaling is none. */
 export interface DeploymentFigures {
   readonly At: string
-  /** The revision of the service's stack that was the newest then; absent if that is unknown. */
+  /** The revision of the service's stack that a client had deployed just before; absent if there was none. */
   readonly Revision?: number
   /** Of its tasks, for as long as they are kept. Its "before" is the previous deployment's. */
   readonly Figures: Figures
@@ -58,7 +58,7 @@ export interface TaskFigures {
 }
 
 export interface PathFigures {
-  /** Visitors' text, without query string and control characters. */
+  /** Visitors' text, without query string and control characters; `(other)` for the rest. */
   readonly Path: string
   readonly Figures: RequestFigures
 }
@@ -123,6 +123,16 @@ export interface Diagnosis {
   readonly Series: { readonly Range: DiagnosisRange; readonly StepMs: number; readonly Points: readonly SeriesPoint[] }
   readonly UnreadNodes: readonly UnreadNode[]
   readonly Verdict: Verdict
+}
+
+/** As `85ms` or `1.2s`; a dash for an unknown time. */
+export function millisecondsText(ms: number | undefined): string {
+  if (ms === undefined) return '-'
+  return ms < 999.5 ? `${Math.max(1, Math.round(ms))}ms` : `${Number((ms / 1000).toFixed(ms < 10_000 ? 1 : 0))}s`
+}
+
+export function percentText(share: number): string {
+  return `${Math.round(share * 100)}%`
 }
 
 declare module '../../api/engine/answers.ts' {

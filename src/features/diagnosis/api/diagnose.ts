@@ -1,0 +1,206 @@
+import { TROUBLES_RPC } from '../../../api/generated/methods.ts'
+import type { Service, StackRevision, Task } from '../../../api/generated/objects.ts'
+import type { Trouble } from '../../../api/generated/troubles.ts'
+import { hasHttpIngress, isIngressNode } from '../../../api/swarm/http/ingress-settings.ts'
+import { isRouted } from '../../../api/swarm/http/read-http-routes.ts'
+import { OTHER_PATHS, percentileMs, type RequestCounts } from '../../../api/swarm/response-times.ts'
+import type { StackScope } from '../../../api/swarm/stack-scope.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { isTaskLive } from '../../../api/swarm/task-state.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { managerCaller } from '../../../daemon/api/call-manager.ts'
+import { deployerControl } from '../../../http/access/deployer-control.ts'
+import { timeText } from '../../../http/convert/json-value.ts'
+import { control } from '../../../http/convert/rpc-error.ts'
+import type { ControlBackend } from '../../../http/routes/control-backend.ts'
+import {
+  DIAGNOSIS_RANGES,
+  type DeploymentFigures,
+  type Diagnosis,
+  type DiagnosisRange,
+  type Figures,
+  type PathFigures,
+  type RequestFigures,
+} from '../model.ts'
+import type { ByAge } from '../node/read-figures.ts'
+import { isDatabaseTask } from '../node/record-figures.ts'
+import type { PathSums, Total } from '../node/sums.ts'
+import { askNodes } from './ask-nodes.ts'
+import type { Deployment } from './deployments.ts'
+import type { DiagnosisDeps } from './feature.ts'
+import { observe, type Subject } from './observe.ts'
+import { verdictOf } from './rules.ts'
+
+/** In a larger cluster only the nodes with the ingress or a task are asked, so older figures may be missing. */
+const FEW_NODES = 32
+const PEERS_MAX = 100
+const DATABASES_MAX = 5
+const DEPLOYMENTS_MAX = 50
+const PATHS_SHOWN = 20
+
+export interface DiagnosisRequest {
+  /** A name or id. */
+  readonly service: string
+  readonly range: string | undefined
+  readonly scope: StackScope | undefined
+}
+
+/** @throws ShoalError `bad-parameter` (invalid-argument), `object-not-found` */
+export async function diagnose(
+  request: DiagnosisRequest,
+  deps: DiagnosisDeps,
+  signal: AbortSignal,
+): Promise<Diagnosis> {
+  const range = rangeOf(request.range ?? '1h')
+  const { subject, revisions, involved } = await control(readSubject(request, deps, signal))
+  const { service, nodes, databases } = subject
+  const asked = nodes.filter(
+    ({ id, status }) => involved.has(id) || (nodes.length <= FEW_NODES && status?.state === 'ready'),
+  )
+  const query = { serviceId: service.id, databaseIds: [...databases.keys()], range }
+  const figures = await askNodes(asked, query, deps, signal)
+  for (const id of figures.unread.keys()) if (!involved.has(id)) figures.unread.delete(id)
+  const nowMs = deps.clock.nowMs()
+  const seen = observe(subject, figures, nowMs)
+  return {
+    Service: { ID: service.id, Name: seen.name },
+    IsRouted: seen.isRouted,
+    Recent: { Seconds: seen.windowMs / 1000, Figures: figuresOf(seen) },
+    Deployments: deploymentsToJson(seen.deployments, revisions).slice(-DEPLOYMENTS_MAX),
+    Tasks: seen.tasks.map(task => ({ ID: task.id, Name: task.name, Node: task.node, Figures: figuresOf(task) })),
+    Paths: pathsToJson(seen.hourPaths),
+    RecentPaths: pathsToJson(seen.paths),
+    Series: seriesToJson(range, range === '1h' ? figures.hour : figures.series, nowMs),
+    UnreadNodes: seen.unread,
+    Verdict: verdictOf(seen),
+  }
+}
+
+function rangeOf(text: string): DiagnosisRange {
+  if (Object.hasOwn(DIAGNOSIS_RANGES, text)) return text as DiagnosisRange
+  const message = `range must be one of ${Object.keys(DIAGNOSIS_RANGES).join(', ')}`
+  throw new ShoalError('invalid-argument', 'bad-parameter', message)
+}
+
+/** @returns also the ids of the nodes that count the service's requests or run its tasks or databases */
+async function readSubject(
+  { service: name, scope }: DiagnosisRequest,
+  deps: DiagnosisDeps,
+  signal: AbortSignal,
+): Promise<{ subject: Subject; revisions: readonly StackRevision[]; involved: ReadonlySet<string> }> {
+  const visible = scope === undefined ? deps.control : deployerControl(deps.control, scope)
+  const service = await visible.get('service', name, signal)
+  const stack = stackOf(service.spec?.annotations)
+  const [services, tasks, nodes, [cluster], troubles, stored] = await Promise.all([
+    visible.list('service', {}, signal),
+    visible.list('task', { service: [service.id] }, signal),
+    deps.control.list('node', {}, signal),
+    deps.control.list('cluster', {}, signal),
+    troublesOf(service, deps, signal),
+    stack === undefined ? undefined : visible.get('stack', stack, signal).catch(() => undefined),
+  ])
+  const peers = await peersOf(service, services, visible, signal)
+  const databaseTasks = [...tasks.filter(isTaskLive), ...peers].filter(isDatabaseTask)
+  const databases = new Map(databaseTasks.map(task => [task.serviceId, task.serviceAnnotations?.name ?? '']))
+  const routed = hasHttpIngress(cluster) && isRouted(service.spec?.annotations?.labels ?? {})
+  return {
+    subject: {
+      ...{ service, tasks, peers, nodes, troubles },
+      isRouted: routed,
+      databases: new Map([...databases].slice(0, DATABASES_MAX)),
+      maySee: id => scope === undefined || services.some(each => each.id === id),
+    },
+    revisions: stored?.revisions ?? [],
+    involved: new Set([
+      ...[...tasks.filter(isTaskLive), ...databaseTasks].map(({ nodeId }) => nodeId),
+      ...nodes.filter(node => routed && isIngressNode(cluster, node)).map(({ id }) => id),
+    ]),
+  }
+}
+
+/** The live tasks of the other services on a service's networks. Those of its own stack come first. */
+async function peersOf(
+  service: Service,
+  services: readonly Service[],
+  backend: Pick<ControlBackend, 'list'>,
+  signal: AbortSignal,
+): Promise<readonly Task[]> {
+  const networksOf = ({ spec }: Service): readonly string[] => spec?.task?.networks.map(({ target }) => target) ?? []
+  const own = new Set(networksOf(service))
+  const isInStack = ({ spec }: Service): number =>
+    Number(stackOf(spec?.annotations) === stackOf(service.spec?.annotations))
+  const ids = services
+    .filter(other => other.id !== service.id && networksOf(other).some(network => own.has(network)))
+    .sort((a, b) => isInStack(b) - isInStack(a))
+    .slice(0, PEERS_MAX)
+    .map(({ id }) => id)
+  const tasks = ids.length === 0 ? [] : await backend.list('task', { service: ids }, signal)
+  return tasks.filter(isTaskLive).sort((a, b) => ids.indexOf(a.serviceId) - ids.indexOf(b.serviceId))
+}
+
+/** The figures are worth showing without the troubles, which a leader of 0.1.0 lacks. */
+async function troublesOf({ id }: Service, { swarm }: DiagnosisDeps, signal: AbortSignal): Promise<readonly Trouble[]> {
+  const call = managerCaller(swarm, () => new Error('the leader keeps no troubles'))
+  const answer = await call(TROUBLES_RPC.list, {}, signal).catch(() => undefined)
+  return answer?.list?.troubles.filter(({ subject, isEvent }) => subject?.id === id && !isEvent) ?? []
+}
+
+function deploymentsToJson(all: readonly Deployment[], revisions: readonly StackRevision[]): DeploymentFigures[] {
+  return all.map((deployment, at) => {
+    const afterMs = all[at - 1]?.atMs ?? 0
+    const revision = revisions.findLast(({ createdAtMs }) => createdAtMs > afterMs && createdAtMs <= deployment.atMs)
+    // The managers record other clients' changes later, so the time of such a revision says nothing.
+    const isKnown = revision !== undefined && revision.client !== ''
+    return {
+      At: timeText(deployment.atMs),
+      ...(isKnown && { Revision: revision.number }),
+      Figures: figuresOf(deployment),
+    }
+  })
+}
+
+function pathsToJson(paths: readonly PathSums[]): readonly PathFigures[] {
+  return paths
+    .slice(0, PATHS_SHOWN)
+    .map(({ key, counts }) => ({ Path: key === OTHER_PATHS ? '(other)' : key, Figures: requestFiguresOf(counts) }))
+}
+
+function seriesToJson(range: DiagnosisRange, points: ByAge<Total>, nowMs: number): Diagnosis['Series'] {
+  const { stepMs } = DIAGNOSIS_RANGES[range]
+  const newestMs = nowMs - (nowMs % stepMs)
+  const Points = points.flatMap((point, age) =>
+    point ? { At: timeText(newestMs - age * stepMs), ...figuresOf(point) } : [],
+  )
+  return { Range: range, StepMs: stepMs, Points: Points.reverse() }
+}
+
+function requestFiguresOf({ requests, errors, unanswered, times }: RequestCounts): RequestFigures {
+  const median = percentileMs(times, 0.5)
+  return {
+    Requests: requests,
+    Errors: errors,
+    Unanswered: unanswered,
+    ...(median !== undefined && { MedianMs: rounded(median), P95Ms: rounded(percentileMs(times, 0.95) ?? median) }),
+  }
+}
+
+function figuresOf({ counts, usage }: Total): Figures {
+  if (usage === undefined) return requestFiguresOf(counts)
+  const { cpuLimit, memoryLimitBytes } = usage
+  return {
+    ...requestFiguresOf(counts),
+    CPUs: rounded(usage.cpuMs / Math.max(1, usage.observedMs)),
+    ...(cpuLimit !== undefined && {
+      CPULimit: cpuLimit,
+      Throttled: rounded(usage.throttledPeriods / Math.max(1, usage.periods)),
+    }),
+    MemoryPeakBytes: usage.memoryPeakBytes,
+    ...(memoryLimitBytes !== undefined && { MemoryLimitBytes: memoryLimitBytes }),
+    LimitKills: usage.limitKills,
+    HostKills: usage.hostKills,
+  }
+}
+
+function rounded(value: number): number {
+  return Number(value.toPrecision(3))
+}

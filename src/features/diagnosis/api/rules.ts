@@ -1,0 +1,436 @@
+/** The rules that name one cause. docs/reference/diagnosis.md lists them in the same order. */
+import type { Trouble } from '../../../api/generated/troubles.ts'
+import { OTHER_PATHS, percentileMs, REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
+import { counted, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { binarySize } from '../../../base/human-size.ts'
+import { millisecondsText, percentText, type Cause, type Verdict } from '../model.ts'
+import { responseMs, totalOf, type Usage } from '../node/sums.ts'
+import type { Neighbour, Observations, ObservedTask } from './observe.ts'
+import { busyMs, isOften, medianMs, SLOW_MS, slowRequests, trafficOf, without, type Traffic } from './traffic.ts'
+
+/** Lost time is a cause if it is at least this share of the time that visitors waited. */
+const LOST_SHARE = 0.4
+/** A neighbour is to blame if it has at least this share of the CPU time that its host uses. */
+const NEIGHBOUR_SHARE = 0.2
+/** A task or path stands out if its median, or its share of errors, is this many times that of the others. */
+const OUTLIER_FACTOR = 3
+/** A deployment is slower if its median has grown by both of these. */
+const SLOWER_FACTOR = 1.5
+const SLOWER_MS = 100
+/** Good news needs this many requests. */
+const REQUESTS_MIN = 10
+
+type Rule = (seen: Observations, traffic: Traffic) => Verdict | undefined
+
+/** The first rule that applies gives the verdict. */
+const RULES: readonly Rule[] = [
+  fullHost,
+  memoryLimit,
+  down,
+  cpuLimit,
+  cpuShortage,
+  databaseLock,
+  databaseLimit,
+  unobservedTasks,
+  oneReplica,
+  slowerRevision,
+  failingRevision,
+  onePath,
+  application,
+  tooFewRequests,
+]
+
+export function verdictOf(seen: Observations): Verdict {
+  const traffic = trafficOf(seen)
+  for (const rule of RULES) {
+    const found = rule(seen, traffic)
+    if (found !== undefined) return found
+  }
+  return nothingIsSlow(seen, traffic)
+}
+
+function fullHost(seen: Observations): Verdict | undefined {
+  const killed = seen.lateTasks.filter(({ usage }) => usage?.hostKills)
+  const { usage } = totalOf(killed)
+  if (usage === undefined) return undefined
+  const largest = killed[0]?.host?.users.toSorted((a, b) => b.memoryBytes - a.memoryBytes)[0]
+  return verdict(
+    'full-host',
+    `${nodesOf(killed)} ran out of memory${seen.isDown ? `, and ${seen.name} is down` : ''}`,
+    [
+      `In the last two minutes the kernel killed ${processes(usage.hostKills)} of ${namesOf(killed)} for the host's sake.`,
+      largest && `The largest user of memory there was ${nameOf(largest)}, with ${size(largest.memoryBytes)}.`,
+    ],
+    "Raising this service's limit cannot help. Limit or move the largest user, or add memory. " +
+      'With `--reserve-memory` on each service, a node gets no more tasks than fit.',
+  )
+}
+
+function memoryLimit(seen: Observations): Verdict | undefined {
+  const killed = seen.lateTasks.filter(({ usage }) => usage?.limitKills)
+  const { usage } = totalOf(killed)
+  if (usage === undefined) return undefined
+  const limit = usage.memoryLimitBytes === undefined ? '' : ` of ${size(usage.memoryLimitBytes)}`
+  return verdict(
+    'memory-limit',
+    `${seen.name} is ${seen.isDown ? 'down, ' : ''}killed at its memory limit${limit}`,
+    [`In the last two minutes the kernel killed ${processes(usage.limitKills)} of ${namesOf(killed)}.`],
+    `${raiseLimit(seen.name, 'memory', seen.stack)} Or make the application use less, as with fewer workers.`,
+  )
+}
+
+function down({ name, isDown, desiredTasks, troubles }: Observations): Verdict | undefined {
+  if (!isDown) return undefined
+  const [trouble] = troubles
+  if (trouble !== undefined)
+    return verdict('down', `${name} is down`, [`${trouble.title}.`, trouble.cause], trouble.remedy)
+  return desiredTasks === 0
+    ? verdict(
+        'down',
+        `${name} is down`,
+        ['It has no task that should run.'],
+        `\`shoal service scale ${name}=1\` starts one.`,
+      )
+    : verdict('down', `${name} is down`, ['None of its tasks is serving.'], `\`shoal service ps ${name}\` shows why.`)
+}
+
+function cpuLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const held = tasksThatLose(seen, traffic, ({ throttledMs }) => throttledMs)
+  const { usage } = totalOf(held)
+  if (usage?.cpuLimit === undefined) return undefined
+  const periods = percentText(usage.throttledPeriods / Math.max(1, usage.periods))
+  return verdict(
+    'cpu-limit',
+    `${seen.name} is held back by its CPU limit of ${usage.cpuLimit}`,
+    [
+      `The limit stopped ${namesOf(held)} in ${periods} of the periods, ${lostText(seen, usage.throttledMs)}.`,
+      symptom(seen, traffic),
+    ],
+    `${raiseLimit(seen.name, 'cpu', seen.stack)} Or add replicas.`,
+  )
+}
+
+function cpuShortage(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const waitOf = ({ waitingMs = 0, throttledMs }: Usage): number => Math.max(0, waitingMs - throttledMs)
+  const held = tasksThatLose(seen, traffic, waitOf)
+  const { usage } = totalOf(held)
+  const [{ host, node } = {}] = held.toSorted((a, b) => slowRequests(b.counts) - slowRequests(a.counts))
+  if (usage === undefined || host === undefined) return undefined
+  const largest = host.users.toSorted((a, b) => b.cpus - a.cpus)[0]
+  const evidence = [
+    `${namesOf(held)} waited for a CPU ${lostText(seen, waitOf(usage))}.`,
+    `${node} used ${host.cpus.toFixed(1)} of its ${counted(host.cpuCount, 'CPU')}.`,
+    largest && `Its largest container or service was ${nameOf(largest)}, with ${largest.cpus.toFixed(2)}.`,
+    symptom(seen, traffic),
+  ]
+  const isLarge = largest !== undefined && largest.cpus >= NEIGHBOUR_SHARE * host.cpus
+  if (isLarge && !largest.isOwn) {
+    const remedy = `Give ${nameOf(largest)} a CPU limit (\`--limit-cpu\`), or move one of the two to another node.`
+    return verdict('neighbour', `A neighbour takes the CPUs of ${node}: ${nameOf(largest)}`, evidence, remedy)
+  }
+  const remedy = isLarge
+    ? `${seen.name} itself needs more than the node has: add replicas on other nodes, or CPUs.`
+    : `No one container is to blame. Look for other programs with \`top\` on ${node}, move services away, or add CPUs.`
+  return verdict('busy-host', `${node} has too little CPU for its work`, evidence, remedy)
+}
+
+function databaseLock(seen: Observations, traffic: Traffic): Verdict | undefined {
+  if (seen.isRouted && !traffic.isSlow && !traffic.hasWaiting) return undefined
+  // One sighting of one session may have been a moment's wait.
+  const enoughMs = Math.max(1.5 * REQUEST_STEP_MS, LOST_SHARE * busyMs(traffic.counts, seen, traffic))
+  const database = seen.databases.find(({ lockWaitMs }) => lockWaitMs >= enoughMs)
+  if (database === undefined) return undefined
+  return verdict(
+    'database-lock',
+    `${seen.name} waits for a lock in ${database.name === seen.name ? 'its data' : `the database ${database.name}`}`,
+    [
+      `Sessions there waited for locks for about ${millisecondsText(database.lockWaitMs)} in all.`,
+      symptom(seen, traffic),
+    ],
+    `Find the session that holds the lock, in psql on ${database.name}: \`SELECT pid, pg_blocking_pids(pid), state, ` +
+      'query FROM pg_stat_activity`. Let it finish, or end it with `SELECT pg_terminate_backend(PID)`.',
+  )
+}
+
+function databaseLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
+  if (!traffic.isSlow && !traffic.isFailing) return undefined
+  for (const { name, usage } of seen.databases) {
+    if (usage === undefined || name === seen.name) continue
+    const found = (what: string, evidence: string): Verdict =>
+      verdict(
+        'database-limit',
+        `The database ${name} ${what}`,
+        [evidence, symptom(seen, traffic)],
+        `\`shoal service why ${name}\` has its figures and the remedy.`,
+      )
+    const kills = usage.limitKills + usage.hostKills
+    if (kills > 0) return found('is short of memory', `The kernel killed ${processes(kills)} of it.`)
+    if (traffic.isSlow && usage.throttledMs >= LOST_SHARE * busyMs(traffic.counts, seen, traffic))
+      return found('is held back by its CPU limit', `The limit stopped it ${lostText(seen, usage.throttledMs)}.`)
+  }
+  return undefined
+}
+
+/** The rules below blame the application, which is fair only if those above could look at all tasks. */
+function unobservedTasks(seen: Observations, traffic: Traffic): Verdict | undefined {
+  if (seen.unobserved.length === 0 || !(traffic.isSlow || traffic.isFailing)) return undefined
+  const evidence = [
+    symptom(seen, traffic),
+    `CPU and memory of ${someNames(seen.unobserved)} are unknown.`,
+    unreadText(seen),
+  ]
+  return verdict('unknown', 'I cannot tell: figures are missing', evidence, 'Ask again when every node gives figures.')
+}
+
+function oneReplica(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const tasks = traffic.tasks.filter(({ isCurrent }) => isCurrent)
+  const outlier = traffic.isSlow || traffic.isFailing ? outlierOf(tasks, totalOf(tasks).counts) : undefined
+  if (outlier === undefined) return undefined
+  const { name, node, id } = outlier.row
+  return verdict(
+    'replica',
+    `One replica ${outlier.fault}: ${name} on ${node}`,
+    [outlier.evidence, 'No limit and no shortage of CPU explains it.'],
+    `Read its log with \`shoal service logs ${id}\`. \`shoal service restart ${seen.name}\` replaces it; ` +
+      `if the fault stays on ${node}, look at that node's disk and network.`,
+  )
+}
+
+function slowerRevision(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const [before, since] = seen.deployments.slice(-2)
+  const beforeMs = before && medianMs(before.counts)
+  if (since === undefined || beforeMs === undefined) return undefined
+  const isSlower = (counts: RequestCounts): boolean =>
+    (medianMs(counts) ?? 0) >= Math.max(SLOWER_FACTOR * beforeMs, beforeMs + SLOWER_MS)
+  const now = totalOf(traffic.tasks.filter(({ isCurrent }) => isCurrent)).counts
+  // A deployment that was fast for a while is not what has changed.
+  const wasFast = seen.sincePoints.some(point => medianMs(point) !== undefined && !isSlower(point))
+  if (!isSlower(now) || !isSlower(since.counts) || wasFast) return undefined
+  const evidence = `The median was ${millisecondsText(beforeMs)} before it, and has been ${medianText(since.counts)} since.`
+  return verdict('revision', `The last deployment made ${seen.name} slower`, [evidence], rollBack(seen))
+}
+
+function failingRevision(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const [before, since] = seen.deployments.slice(-2).map(({ counts }) => counts)
+  if (before === undefined || since === undefined || traffic.counts.errors === 0) return undefined
+  const share = errorShare(since)
+  const firstError = seen.sincePoints.findIndex(({ errors }) => errors > 0)
+  const clean = seen.sincePoints.slice(0, Math.max(0, firstError)).reduce((sum, { requests }) => sum + requests, 0)
+  // At this rate, the time before would have had several errors, and the first ones came as soon as expected.
+  const isNew = share * before.requests >= OUTLIER_FACTOR * (before.errors + 1)
+  if (since.errors < 3 || share < 0.01 || !isNew || clean * errorShare(traffic.counts) > 5) return undefined
+  const evidence = `${errorText(before)} failed before it, and ${errorText(since)} since.`
+  return verdict('revision', `The last deployment made ${seen.name} fail more often`, [evidence], rollBack(seen))
+}
+
+function onePath(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const outlier = outlierOf(
+    traffic.paths.filter(({ key }) => key !== OTHER_PATHS),
+    traffic.counts,
+  )
+  if (outlier === undefined) return undefined
+  return verdict(
+    'path',
+    `One path ${outlier.fault}: ${outlier.row.key}`,
+    [outlier.evidence],
+    `Look at the code and the queries behind that path, and at \`shoal service logs ${seen.name}\`.`,
+  )
+}
+
+function application(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const logs = `\`shoal service logs ${seen.name}\``
+  if (!traffic.isSlow || seen.usage === undefined)
+    return traffic.isFailing
+      ? verdict('application', 'In the application: requests fail', [symptom(seen, traffic)], `Read ${logs}.`)
+      : undefined
+  const { cpuMs, waitingMs } = seen.usage
+  const waitedMs = traffic.tasks.reduce((sum, { counts }) => sum + busyMs(counts, seen, traffic), 0)
+  const evidence = [symptom(seen, traffic), `Its tasks computed ${lostText(seen, cpuMs)}.`]
+  if (cpuMs >= LOST_SHARE * waitedMs)
+    return verdict(
+      'application',
+      'In the application: it computes',
+      evidence,
+      'Profile it, or add workers or replicas.',
+    )
+  if (waitingMs === undefined)
+    return verdict(
+      'unknown',
+      'I cannot tell: the kernel does not say how long tasks wait for a CPU',
+      evidence,
+      `Compare the nodes' load in the dashboard, and read ${logs}.`,
+    )
+  const remedy = `Look at what it calls (a database, another service, a disk), at its number of workers, and at ${logs}.`
+  return verdict('application', 'In the application: it waits rather than computes', evidence, remedy)
+}
+
+function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdict | undefined {
+  if (counts.requests >= REQUESTS_MIN && !isSlow) return undefined
+  const trouble = seen.troubles.find(({ severity }) => severity === 'critical')
+  if (trouble !== undefined) return fromTrouble(trouble)
+  const resources = seen.usage && 'No task was killed for memory, or lost much time to a CPU limit.'
+  if (!seen.isRouted)
+    return verdict(
+      'unknown',
+      `I cannot tell: the HTTP ingress has no route to ${seen.name}`,
+      ['Only requests through the ingress are timed.', resources, unreadText(seen)],
+      'Ask about the service that visitors reach; `shoal ingress ls` lists those.',
+    )
+  return verdict(
+    'unknown',
+    'I cannot tell: too few requests',
+    [
+      `It had ${counted(counts.requests, 'request')} in ${windowText(seen)}, and I need ${REQUESTS_MIN}.`,
+      resources,
+      unreadText(seen),
+    ],
+    'Use the site, and ask again in 20 seconds. If requests do not arrive, `shoal ingress check` says why.',
+  )
+}
+
+function nothingIsSlow(seen: Observations, { counts, longPolls }: Traffic): Verdict {
+  const p95 = millisecondsText(percentileMs(counts.times, 0.95) ?? 0)
+  const polls = longPolls.map(({ key, counts: held }) => `${key} (${millisecondsText(percentileMs(held.times, 0.5))})`)
+  return verdict(
+    'none',
+    seen.unread.length === 0 ? 'Nothing is slow' : 'Nothing is slow on the nodes that gave figures',
+    [
+      `Of ${counted(counts.requests, 'request')} in ${windowText(seen)}, 95% were answered within ${p95}, and ${counts.errors} failed.`,
+      polls.length > 0 && `Taken for long polls and left out: ${someNames(polls)}.`,
+      seen.troubles[0] && `A trouble is still listed: ${seen.troubles[0].title}.`,
+    ],
+    '',
+  )
+}
+
+/** The tasks that lose much of their response time in some way, if they have most of the slow requests. */
+function tasksThatLose(
+  seen: Observations,
+  traffic: Traffic,
+  lostMs: (usage: Usage) => number,
+): readonly ObservedTask[] {
+  if (seen.isRouted && !traffic.isSlow) return []
+  const isBlind = !seen.isRouted || traffic.isHanging
+  const losing = traffic.tasks.filter(
+    ({ usage, counts }) =>
+      usage !== undefined &&
+      (isBlind || responseMs(counts) > 0) &&
+      lostMs(usage) >= LOST_SHARE * busyMs(counts, seen, traffic),
+  )
+  return isBlind || 2 * slowRequests(totalOf(losing).counts) >= slowRequests(totalOf(traffic.tasks).counts)
+    ? losing
+    : []
+}
+
+/** The one task or path that is slow, or fails, while the others together do not. */
+function outlierOf<Row extends { readonly counts: RequestCounts }>(
+  rows: readonly Row[],
+  all: RequestCounts,
+): { readonly row: Row; readonly fault: string; readonly evidence: string } | undefined {
+  for (const row of rows.toSorted((a, b) => responseMs(b.counts) - responseMs(a.counts))) {
+    const others = without(all, row.counts)
+    const ownMs = medianMs(row.counts)
+    const othersMs = medianMs(others)
+    if (ownMs === undefined || othersMs === undefined) continue
+    const hasMost = (count: (counts: RequestCounts) => number): boolean => count(row.counts) > count(others)
+    if (ownMs >= SLOW_MS && ownMs >= OUTLIER_FACTOR * othersMs && othersMs < Infinity && hasMost(responseMs))
+      return {
+        row,
+        fault: 'is slow',
+        evidence: `Its median is ${medianText(row.counts)}, and that of the others ${medianText(others)}.`,
+      }
+    const isFailing = isOften(row.counts.errors, all) && hasMost(({ errors }) => errors)
+    // At its rate, the others would have had several errors too.
+    if (isFailing && errorShare(row.counts) * others.requests >= OUTLIER_FACTOR * (others.errors + 2))
+      return {
+        row,
+        fault: 'fails',
+        evidence: `${errorText(row.counts)} failed there, and ${errorText(others)} elsewhere.`,
+      }
+  }
+  return undefined
+}
+
+function verdict(
+  cause: Cause,
+  title: string,
+  evidence: readonly (string | false | undefined)[],
+  remedy: string,
+): Verdict {
+  return { Cause: cause, Title: title, Evidence: evidence.filter(Boolean).join(' '), Remedy: remedy }
+}
+
+function fromTrouble({ title, cause, remedy }: Trouble): Verdict {
+  return verdict('trouble', title, [cause], remedy)
+}
+
+/** What visitors got. */
+function symptom(seen: Observations, { counts, isHanging, isSlow }: Traffic): string | undefined {
+  if (!seen.isRouted) return undefined
+  if (isHanging) return 'Requests are waiting, and next to none is answered.'
+  const of = `of ${counted(counts.requests, 'request')}`
+  if (!isSlow) return counts.errors > 0 ? `${counts.errors} ${of} failed.` : 'Some requests are still waiting.'
+  return `${slowRequests(counts)} ${of} took over ${millisecondsText(SLOW_MS)} or got no answer.`
+}
+
+function raiseLimit(name: string, resource: 'memory' | 'cpu', stack: string | undefined): string {
+  const command = `\`shoal service update --limit-${resource} ${resource === 'cpu' ? 'CPUS' : 'SIZE'} ${name}\``
+  const key = `deploy.resources.limits.${resource === 'cpu' ? 'cpus' : 'memory'}`
+  return stack === undefined
+    ? `Raise the limit: ${command}.`
+    : `Raise \`${key}\` in the stack's file, or for now: ${command}.`
+}
+
+function rollBack({ name, stack }: Observations): string {
+  return stack === undefined
+    ? `\`shoal service rollback ${name}\` undoes it.`
+    : `\`shoal stack history ${stack}\` lists the changes, and \`shoal stack rollback ${stack}\` undoes the last.`
+}
+
+function unreadText({ unread }: Observations): string {
+  return unread
+    .slice(0, 3)
+    .map(({ Node, Reason }) => `${Node} ${Reason}.`)
+    .join(' ')
+}
+
+function lostText(seen: Observations, ms: number): string {
+  return `for ${millisecondsText(ms)} in all during ${windowText(seen)}`
+}
+
+function windowText({ windowMs }: Observations): string {
+  return `the last ${windowMs / 1000} seconds`
+}
+
+function medianText(counts: RequestCounts): string {
+  const ms = medianMs(counts)
+  return ms === Infinity ? 'longer than visitors wait' : millisecondsText(ms)
+}
+
+function errorShare({ errors, requests }: RequestCounts): number {
+  return errors / Math.max(1, requests)
+}
+
+function errorText({ errors, requests }: RequestCounts): string {
+  return `${errors} of ${counted(requests, 'request')}`
+}
+
+function nameOf({ name }: Neighbour): string {
+  return name ?? 'a workload outside your stacks'
+}
+
+function namesOf(tasks: readonly ObservedTask[]): string {
+  return someNames(tasks.map(({ name }) => name))
+}
+
+function nodesOf(tasks: readonly ObservedTask[]): string {
+  return someNames(tasks.flatMap(({ node }) => node || [])) || 'A node'
+}
+
+function processes(count: number): string {
+  return count === 1 ? '1 process' : `${count} processes`
+}
+
+function size(bytes: number): string {
+  return binarySize(bytes, 3)
+}

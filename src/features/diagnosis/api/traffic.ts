@@ -1,0 +1,110 @@
+import {
+  countTimes,
+  NO_REQUESTS,
+  OTHER_PATHS,
+  percentileMs,
+  REQUEST_STEP_MS,
+  type RequestCounts,
+} from '../../../api/swarm/response-times.ts'
+import { responseMs, totalOf, type PathSums } from '../node/sums.ts'
+import type { Observations, ObservedTask } from './observe.ts'
+
+/** A request is slow if its response takes this long to begin, or never does. */
+export const SLOW_MS = 300
+/** Requests are slow, or failing, if at least this many and this share of them are. */
+const BAD_MIN = 3
+const BAD_SHARE = 0.05
+/** Fewer requests say nothing about a task or a path. */
+export const SAMPLE_MIN = 5
+/** A path that always takes this long, without computing, is taken for a long poll. */
+const LONG_POLL_MS = 10_000
+/** The paths at which common libraries hold requests open. */
+const LONG_POLL_PATH = /\/((long-?)?poll(ing)?|socket\.io|engine\.io|sockjs|signalr|cometd|message-bus)(\/|$)/i
+
+/** A service's requests in the window, without its long polls, which are slow on purpose. */
+export interface Traffic {
+  readonly counts: RequestCounts
+  readonly paths: readonly PathSums[]
+  readonly tasks: readonly ObservedTask[]
+  readonly longPolls: readonly PathSums[]
+  /** Requests are still waiting, and no long poll explains them. */
+  readonly hasWaiting: boolean
+  /** Requests are still waiting, and next to none is answered. */
+  readonly isHanging: boolean
+  readonly isSlow: boolean
+  readonly isFailing: boolean
+}
+
+export function trafficOf(seen: Observations): Traffic {
+  const known = longPollsOf(seen)
+  const isLongPoll = ({ key }: PathSums): boolean => known.has(key)
+  const longPolls = seen.paths.filter(isLongPoll)
+  const held = totalOf(longPolls).counts
+  const counts = without(seen.counts, held)
+  // No node counts by task and path at once, so each task is relieved of its share of the long polls.
+  const tasks = seen.tasks.map(task => {
+    const share = task.counts.requests / Math.max(1, seen.counts.requests)
+    const totalMs = (task.counts.totalMs * counts.totalMs) / Math.max(1, seen.counts.totalMs)
+    return { ...task, counts: { ...without(task.counts, held, share), totalMs } }
+  })
+  const hasWaiting = seen.waiting > 0 && known.size === 0
+  const isHanging = hasWaiting && seen.waiting >= BAD_MIN && countTimes(counts.times) < SAMPLE_MIN
+  return {
+    ...{ counts, tasks, longPolls, hasWaiting, isHanging },
+    paths: seen.paths.filter(path => !isLongPoll(path)),
+    isSlow: isHanging || isOften(slowRequests(counts), counts),
+    isFailing: isOften(counts.errors, counts),
+  }
+}
+
+/** The number of requests that were slow or unanswered. */
+export function slowRequests({ times, unanswered }: RequestCounts): number {
+  return countTimes(times) - countTimes(times, SLOW_MS) + unanswered
+}
+
+/** The median, in which unanswered requests are the slowest; undefined with too few requests. */
+export function medianMs({ times, unanswered }: RequestCounts): number | undefined {
+  const answered = countTimes(times)
+  if (answered + unanswered < SAMPLE_MIN) return undefined
+  return unanswered > answered ? Infinity : percentileMs(times, (answered + unanswered) / 2 / answered)
+}
+
+/**
+ * How long visitors waited for these responses. Requests overlap, so it is at most the window. Without responses to go
+ * by, it is the whole window.
+ */
+export function busyMs(counts: RequestCounts, { windowMs, isRouted }: Observations, { isHanging }: Traffic): number {
+  return !isRouted || isHanging ? windowMs : Math.min(windowMs, responseMs(counts))
+}
+
+/** `all` less a share of `part`. */
+export function without(all: RequestCounts, part: RequestCounts = NO_REQUESTS, share = 1): RequestCounts {
+  const less = (count: number, removed = 0): number => Math.max(0, Math.round(count - removed * share))
+  return {
+    requests: less(all.requests, part.requests),
+    errors: less(all.errors, part.errors),
+    unanswered: less(all.unanswered, part.unanswered),
+    times: all.times.map((count, bucket) => less(count, part.times[bucket])),
+    totalMs: less(all.totalMs, part.totalMs),
+  }
+}
+
+export function isOften(count: number, { requests }: RequestCounts): boolean {
+  return count >= BAD_MIN && count >= BAD_SHARE * requests
+}
+
+/** An overloaded site also takes long, so time alone counts only beside other answers, in tasks that are idle. */
+function longPollsOf({ hourPaths, counts, paths, usage, databases }: Observations): ReadonlySet<string> {
+  const named = hourPaths.filter(({ key }) => LONG_POLL_PATH.test(key))
+  const long = hourPaths.filter(
+    path =>
+      path.key !== OTHER_PATHS &&
+      path.counts.errors === 0 &&
+      (percentileMs(path.counts.times, 0.5) ?? 0) >= LONG_POLL_MS,
+  )
+  const others = without(counts, totalOf(paths.filter(path => long.some(({ key }) => key === path.key))).counts)
+  const isIdle = usage !== undefined && usage.cpuMs + (usage.waitingMs ?? usage.throttledMs) < usage.observedMs / 2
+  const isUnlocked = databases.every(({ lockWaitMs }) => lockWaitMs <= REQUEST_STEP_MS)
+  const isPlausible = countTimes(others.times) >= SAMPLE_MIN && isIdle && isUnlocked
+  return new Set([...named, ...(isPlausible ? long : [])].map(({ key }) => key))
+}
