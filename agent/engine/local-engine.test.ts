@@ -173,6 +173,55 @@ test('an exit is recorded, and the root file system unmounted', async () => {
   assert.deepEqual([...world.kernel.mounts.table], [])
 })
 
+/** Writes the container's memory.events: how often it has hit its limit, and how many processes were killed. */
+async function setMemoryEvents({ engine, kernel }: World, hits: number, kills: number): Promise<void> {
+  const cgroup = engine.cgroupOf((await engine.containers.inspect('c0')).Id ?? '') ?? ''
+  kernel.cgroups.write(cgroup, 'memory', 'memory.events', `max 9\noom ${hits}\noom_kill ${kills}\noom_group_kill 0\n`)
+}
+
+test('a kill in a running container is seen with its cause, once, and does not explain a later exit', async t => {
+  const world = await open()
+  const monitor = await up(world, request({ Memory: 2 ** 25 }))
+  const life = new AbortController()
+  t.after(() => life.abort())
+  const causes: string[] = []
+  const watch = (engine: LocalEngine): void => {
+    engine.memoryKills.subscribe(({ cause }) => causes.push(cause))
+    engine.memoryKills.run(life.signal).catch(() => undefined)
+  }
+  watch(world.engine)
+  for (const kills of [1, 2]) {
+    await setMemoryEvents(world, 1, kills)
+    await world.clock.advance(500)
+    await until(() => causes.length === kills)
+    await world.clock.advance(20_000)
+  }
+  const { State } = await world.engine.containers.inspect('c0')
+  assert.deepEqual([State?.Running, State?.OOMKilled, causes], [true, true, ['limit', 'host']])
+  await world.engine[Symbol.asyncDispose]()
+  const engine = await world.reopen()
+  watch(engine)
+  const { result } = await engine.containers.wait('c0', 'not-running')
+  monitor.exit(1, { oomKills: 2, atMs: world.clock.nowMs() })
+  await result
+  assert.deepEqual([causes.length, engine.containers.fatalKill?.('c0')], [2, undefined])
+  assert.equal((await engine.containers.inspect('c0')).State?.OOMKilled, true)
+  await engine.containers.start('c0')
+  assert.equal((await engine.containers.inspect('c0')).State?.OOMKilled, false)
+})
+
+test('a container that was killed while no engine ran has the cause that its cgroup shows', async () => {
+  for (const [hits, cause] of ['host', 'limit'].entries()) {
+    const world = await open()
+    const monitor = await up(world, request({ Memory: 2 ** 25 }))
+    await setMemoryEvents(world, hits, 1)
+    await world.engine[Symbol.asyncDispose]()
+    monitor.exit(137, { oomKills: 1, atMs: world.clock.nowMs() })
+    await world.clock.advance(60_000)
+    assert.equal((await world.reopen()).containers.fatalKill?.('c0')?.cause, cause)
+  }
+})
+
 test('stop sends the stop signal, and kills after the timeout', async () => {
   const world = await open()
   const monitor = await up(world)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Node, StoreObject, Volume } from '../../src/api/generated/objects.ts'
-import type { Trouble } from '../../src/api/generated/troubles.ts'
+import type { MemoryKill, Trouble } from '../../src/api/generated/troubles.ts'
 import { PATCH_LABEL, patchLabel } from '../../src/api/swarm/labels/node-labels.ts'
 import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
@@ -380,4 +380,50 @@ test('a service that is down is listed, also while the cause is a planned absenc
   ])
   assert.deepEqual(await world.after(50_000), ['Service db is down: 0 of 1 replicas serving'])
   assert.deepEqual(await world.after(15 * MINUTE_MS), ['Node b is down: db has 0 of 1 replicas serving'])
+})
+
+test('kills for memory that are minutes apart are a trouble, until they end or the service is updated', async () => {
+  await using world = await watching([node('a'), service('web')])
+  const kills: Draft<MemoryKill>[] = []
+  const after = async (ms: number): Promise<readonly string[]> => {
+    await world.after(ms - 5_000)
+    world.watch.reports.exchange('a', make('NodeReport', { shortages: { kills } }))
+    return world.after(15_000)
+  }
+  const kill = (more: Draft<MemoryKill>): number =>
+    kills.unshift({ serviceId: 'web', taskId: 'task-web', atMs: world.clock.nowMs(), limitBytes: 2 ** 30, ...more })
+  for (let count = 0; count < 2; count++) {
+    kill({ cause: 'limit' })
+    assert.deepEqual(await after(310_000), [])
+  }
+  kill({ cause: 'host', peakBytes: 2 ** 28, largestUser: 'hog', largestUserBytes: 2 ** 31 })
+  assert.deepEqual(await after(MINUTE_MS), ['Service web keeps running out of memory'])
+  assert.equal(
+    world.state.list.troubles[0]?.cause,
+    'The kernel killed 3 of its processes in 10 minutes, the last on a: its node ran out of memory. ' +
+      "The task's peak was 256MiB, and its limit is 1GiB. Beside it, hog used the most memory there: 2GiB.",
+  )
+  assert.equal((await after(19 * MINUTE_MS)).length, 1)
+  assert.deepEqual(await after(2 * MINUTE_MS), [])
+  kill({ cause: 'limit' })
+  assert.equal((await after(MINUTE_MS)).length, 1)
+  assert.match(world.state.list.troubles[0]?.remedy ?? '', /^Raise the limit.*"shoal service why web"/)
+  const updateStatus = { state: 'completed', startedAtMs: world.clock.nowMs() } as const
+  await world.put({ service: { ...service('web').service, updateStatus } })
+  assert.deepEqual(await after(MINUTE_MS), [])
+})
+
+test('tasks that an older node reports as killed count too, without a guess at the cause', async () => {
+  const spec = { resources: { limits: { memoryBytes: 2 ** 30 } } }
+  const err = 'task: non-zero exit (137): out of memory'
+  const killed = [1, 7, 13].map((minutes): Draft<StoreObject> => {
+    const status = { state: 'failed', err, appliedAtMs: START_MS - minutes * MINUTE_MS } as const
+    return {
+      task: { id: `t${minutes}`, serviceId: 'web', slot: 1, nodeId: 'a', desiredState: 'shutdown', spec, status },
+    }
+  })
+  const running = { id: 't', serviceId: 'web', slot: 1, desiredState: 'running', status: { state: 'running' } } as const
+  await using world = await watching([node('a'), service('web'), ...killed, { task: running }])
+  assert.deepEqual(await world.after(5_000), ['Service web keeps running out of memory'])
+  assert.match(world.state.list.troubles[0]?.cause ?? '', /its node cannot tell whether/)
 })

@@ -32,6 +32,7 @@ const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
     'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/(listeners|logs|traffic)|network/doctor|removed-services)|' +
+    'GET /shoal/troubles|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
     'DELETE /shoal/cluster-backups/runs/{id}|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +

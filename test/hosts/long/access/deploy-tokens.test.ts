@@ -125,6 +125,18 @@ test('a deployer reads the running file, the image updates and the route checks 
   assert.match(await shoal(0, 'ingress', 'check'), /^(?![^]*shoal\.example)[^]*Nothing is wrong/)
 })
 
+test('a deployer gets the troubles of its own stacks only', async () => {
+  const create = ['service', 'create', '-d', '--no-resolve-image', '--restart-condition', 'none', '--name']
+  for (const stack of ['shop', 'bank'])
+    await admin(...create, `${stack}_once`, '-l', `com.docker.stack.namespace=${stack}`, 'busybox', 'false')
+  await eventually('both are listed', 60_000, async () => {
+    const { stdout } = await lab.shoal(1, 'status')
+    return (stdout.includes('shop_once') && stdout.includes('bank_once')) || undefined
+  })
+  assert.match(await shoal(2, 'status'), /^(?![^]*(bank|Nodes:))Your stacks: shop, shop-\*\n[^]*shop_once has lost/)
+  await admin('service', 'rm', 'shop_once', 'bank_once')
+})
+
 test('a new token lists the stacks that its pattern admits, and an open stream says why it ends', async () => {
   const created = await run(SHOAL, ['-H', `unix://${lab.socket(1)}`, 'token', 'create', 'logs', '--stack', 'b*'])
   assert.match(created.stderr, /These exist now: bank/)

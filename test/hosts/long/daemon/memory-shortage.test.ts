@@ -1,4 +1,4 @@
-/** On a node that is short of memory the kernel kills tasks, though each is smaller than the daemon and the manager. */
+/** Shortages of memory and CPU: whom the kernel kills, and what Shoal says about it. */
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -58,4 +58,42 @@ test('tasks die, and the daemon, the manager, the monitors and the proxy stay', 
   for (const [pid, name] of own) assert.ok(existsSync(`/proc/${pid}`), `${name} has ended`)
   assert.doesNotMatch(lab.log(1), /the manager process ended/)
   await eventually('the proxy serves', WAIT_MS, serves)
+})
+
+test('killed workers, a full host and a throttled service are named, each with its cause', async () => {
+  await using lab = await Lab.up('shoalmemory', 1)
+  await lab.form(1, 1)
+  const create = (name: string, script: string, ...flags: readonly string[]): Promise<string> =>
+    lab.ok(1, 'service', 'create', '-d', '--no-resolve-image', '--name', name, ...flags, 'busybox', 'sh', '-c', script)
+  const says = (pattern: RegExp, ...words: readonly string[]): Promise<string> =>
+    eventually(`${words.join(' ')} prints ${pattern.source}`, WAIT_MS, async () => {
+      const { stdout } = await lab.shoal(1, ...words)
+      return pattern.test(stdout) ? stdout : undefined
+    })
+  const errorsOf = ['service', 'ps', '--no-trunc', '--format', '{{.Error}}']
+  const eat = 'dd if=/dev/zero of=/dev/null bs=400M count=1'
+  await create('tight', 'while :; do :; done', '--limit-cpu', '0.02', '--stop-grace-period', '0s')
+  const workers = `for i in 1 2 3; do ${eat}; sleep 1; done; until test -e /end; do sleep 1; done; exit 1`
+  await create('pool', workers, '--limit-memory', '16M', '--restart-condition', 'none')
+  await says(/pool keeps running out of memory.*\n.*more than its memory limit of 16MiB.*\n.*Raise the/, 'status')
+  const pool = await lab.ok(1, 'ps', '-q', '-f', 'name=pool')
+  assert.equal(await lab.ok(1, 'inspect', '-f', '{{.State.Running}} {{.State.OOMKilled}}', pool), 'true true')
+  const events = ['events', '--since', '0', '--until', '0s', '-f', 'event=oom', '--format', '{{.Action}}']
+  assert.equal(await lab.ok(1, ...events), 'oom\noom\noom')
+
+  await lab.ok(1, 'run', '-d', '--name', 'hog', ...HOLD)
+  limitHost(lab, [], 150 * MIB)
+  await create('victim', eat, '--limit-memory', '1G', '--restart-delay', '1s')
+  await says(/\(137\): out of memory: its node ran out of memory"/, ...errorsOf, 'victim')
+  const status = await says(/victim.*\n.*its node ran out of memory.*Beside it, hog used the most memory/, 'status')
+  assert.doesNotMatch(status, /limit of 1GiB|--limit-memory SIZE victim/)
+  await lab.ok(1, 'service', 'rm', 'victim')
+
+  await says(/Note: Service tight is throttled by its CPU limit/, 'status')
+  await eventually('stats has a note', WAIT_MS, async () => {
+    const { stderr } = await lab.shoal(1, 'stats', '--no-stream')
+    return /^Note: tight\.1\.\w+ is throttled/m.test(stderr) || undefined
+  })
+  await lab.ok(1, 'exec', '-d', pool, 'touch', '/end')
+  await says(/^"task: non-zero exit \(1\)"$/m, ...errorsOf, 'pool')
 })

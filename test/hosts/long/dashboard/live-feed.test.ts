@@ -95,7 +95,7 @@ test('a task that is killed for memory says so, and one that is killed otherwise
   assert.deepEqual([hungry[5] & TASK_OUT_OF_MEMORY, killed[5] & TASK_OUT_OF_MEMORY], [TASK_OUT_OF_MEMORY, 0])
   assert.equal(
     await lab.ok(1, 'service', 'ps', '--no-trunc', '--format', '{{.Error}}', 'hungry'),
-    '"task: non-zero exit (137): out of memory"',
+    '"task: non-zero exit (137): out of memory: it used more than its memory limit of 16MiB"',
   )
   using later = await watch(3)
   await later.sees(() => later.texts('hungry.1').length > 0)
