@@ -27,9 +27,13 @@ import type { SecurePost } from '../../src/base/secure-post.ts'
 import { keepingProtection } from './keep-protection.ts'
 import { endingRevision } from './revision-outcome.ts'
 import { adjustedSpec } from '../store/admission-hooks.ts'
-import type { ObjectKind, ObjectStore, StoreTx } from '../store/object-store.ts'
+import { isBlobKind, type Blob, type BlobKind } from '../store/blob-versions.ts'
+import type { ObjectKind, ObjectStore, ObjectTypes, StoreTx } from '../store/object-store.ts'
+import { nameOf } from '../store/stack-objects.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { createConfig, createSecret, removeBlob, updateConfig, updateSecret } from './blob-commands.ts'
+import { outdatedServices } from './blob-values.ts'
+import { restartUsers, rotationResult } from './rotation.ts'
 import { serviceWarnings } from './service-warnings.ts'
 import { refuseBadSharing, sharingProblems } from './volume-sharing.ts'
 import { checkNewCertificate } from './check-own-certificates.ts'
@@ -81,15 +85,14 @@ export class ControlService {
   }
 
   get(request: GetObjectRequest): Pick<GetObjectResponse, 'object'> {
-    const view = this.#deps.store.view()
-    return { object: this.#shown(request.kind, findObject(view, request.kind, request.ref)) }
+    return { object: this.#stored(request.kind, request.ref) }
   }
 
   list({ kind, filters, withStatuses = false }: ListObjectsRequest): Omit<ListObjectsResponse, 'staleMs'> {
     const view = this.#deps.store.view()
     const found = filterObjects(view, kind, filters)
     return {
-      objects: found.map(object => this.#shown(kind, object)),
+      objects: found.map(this.#showing(kind)),
       statuses: withStatuses && kind === 'service' ? found.map(({ id }) => serviceStatusOf(view, id)) : [],
     }
   }
@@ -136,8 +139,11 @@ export class ControlService {
     if (!isChanged) await this.#deps.confirmRead(signal)
     const object = this.#stored(request.kind, id)
     const changed = isChanged ? object.service : undefined
+    const { kind, rotation, deployer } = request
     return {
       object,
+      ...(rotation &&
+        isBlobKind(kind) && { rotation: rotationResult(this.#deps.store.view(), { kind, id, deployer }) }),
       warnings:
         changed === undefined
           ? []
@@ -157,9 +163,13 @@ export class ControlService {
   ): Promise<{ readonly id: string; readonly isChanged: boolean }> {
     const { store, clock, random, membership, secrets } = this.#deps
     const nowMs = clock.nowMs()
-    const newId = request.kind === 'secret' || request.kind === 'config' ? createId(random) : ''
+    const newId = isBlobKind(request.kind) ? createId(random) : ''
     const plan = request.kind === 'cluster' ? await planRoot(store.view(), request, this.#deps) : undefined
     let isChanged = true
+    const deliver = (tx: StoreTx, kind: BlobKind, id: string): string => {
+      if (request.rotation?.restarts === true) restartUsers(tx, { kind, id, deployer: request.deployer }, nowMs)
+      return id
+    }
     const change = (tx: StoreTx): string => {
       isChanged = true
       if (tx.claim(request.requestId ?? '', request.id) !== undefined) return request.id
@@ -184,10 +194,10 @@ export class ControlService {
           const before = findObject(tx, 'secret', request.id).spec
           const id = updateSecret(tx, request, newId)
           checkNewCertificate(tx, request.spec?.secret?.annotations?.name ?? '', before, nowMs)
-          return id
+          return deliver(tx, 'secret', id)
         }
         case 'config':
-          return updateConfig(tx, request, newId)
+          return deliver(tx, 'config', updateConfig(tx, request, newId))
         case 'cluster':
           updateCluster(tx, request, secrets, plan)
           return request.id
@@ -232,7 +242,16 @@ export class ControlService {
   }
 
   #stored(kind: ObjectKind, id: string): StoreObject {
-    return this.#shown(kind, findObject(this.#deps.store.view(), kind, id))
+    return this.#showing(kind)(findObject(this.#deps.store.view(), kind, id))
+  }
+
+  /** Returns a function like #shown() that also adds to secrets and configs their services with an old value. */
+  #showing<K extends ObjectKind>(kind: K): (object: ObjectTypes[K]) => StoreObject {
+    const outdated = isBlobKind(kind) ? outdatedServices(this.#deps.store.view(), kind) : undefined
+    return object => {
+      const services = outdated?.get(nameOf(object as Blob))
+      return this.#shown(kind, services === undefined ? object : { ...object, outdatedServices: services })
+    }
   }
 
   /** Adds the raft status of managers to their node objects: it is not stored. */

@@ -6,14 +6,12 @@ import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { memoize } from '../../src/base/memoize.ts'
 import { isSameData } from '../../src/base/same-data.ts'
-import { blobIdsOf, blobNameOf, type Blob, type BlobKind } from '../store/blob-versions.ts'
+import { BLOB_KINDS, blobIdsOf, blobNameOf, type Blob, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 import { isSameContent } from './same-content.ts'
 
 export type RevisionContent = Pick<StackRevision, 'networks' | 'secrets' | 'configs' | 'services'>
-
-const BLOB_KINDS: readonly BlobKind[] = ['secret', 'config']
 
 const specsByName = memoize((specs: readonly ServiceSpec[]) => new Map(specs.map(spec => [nameOf({ spec }), spec])))
 
@@ -61,7 +59,7 @@ export interface BlobUse {
   readonly name: string
 }
 
-function blobsOf(
+export function blobsOf(
   view: StoreView,
   service: Service,
 ): readonly (BlobUse & { readonly id: string; readonly version: number })[] {
@@ -78,7 +76,7 @@ function blobsOf(
   )
 }
 
-function keyOf({ service, kind, name }: BlobUse): string {
+export function keyOf({ service, kind, name }: BlobUse): string {
   return `${service} ${kind} ${name}`
 }
 

@@ -4,7 +4,7 @@ import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { supports } from '../../src/api/swarm/capability.ts'
 import { lacksVerifyLabel } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { withLastGoodSpec, withNewestLogin } from '../../src/api/swarm/last-good.ts'
+import { haveSameTasks, withLastGoodSpec, withNewestLogin } from '../../src/api/swarm/last-good.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -16,6 +16,9 @@ import { startScaling } from '../autoscale/scaled-service.ts'
 import { runIfForced, applySchedule } from '../schedule/apply-schedule.ts'
 import { hasNewOrder } from '../start-order/dependencies.ts'
 import { runningOutcome } from '../store/rollout.ts'
+import { withVersions } from '../store/blob-versions.ts'
+import { nextSpecVersion } from '../store/spec-version.ts'
+import { provenVersion, takesNewestValues, withNewestValues } from './blob-values.ts'
 import type { PlannedServices } from './check-http-routes.ts'
 import { checkRollback, checkSpec } from './check-spec.ts'
 import { findObject } from '../store/find-object.ts'
@@ -75,7 +78,7 @@ export function updateService(
   if (request.pauseUpdate !== undefined) return pauseUpdate(tx, service, request, nowMs)
   const isRollback = request.rollback || request.rollBackToLastGood === true
   const respecified = isRollback
-    ? rolledBack(tx, service, request.rollback ? withPreviousSpec(service) : withGoodSpec(service), nowMs, routes)
+    ? rolledBack(tx, service, request.rollback ? withPreviousSpec(tx, service) : withGoodSpec(service), nowMs, routes)
     : replaceSpec(tx, service, checkedSpec(tx, service, request, routes, planned), request, nowMs)
   const changed = routes.withTimes(respecified, service, tx.cluster(), nowMs)
   // Write with the version that the user read: the store refuses it if it is outdated.
@@ -160,10 +163,13 @@ function checkedSpec(
   const spec = withHostSettings(known, service.spec)
   validateServiceSpec(spec)
   checkUnchangeable(service, spec)
-  return checkSpec(tx, tx.hooks, spec, service, routes, planned)
+  const checked = checkSpec(tx, tx.hooks, spec, service, routes, planned)
+  // A stack's deployment or rollback, which passes `planned`, has chosen the values itself.
+  const newest = planned === undefined && takesNewestValues(service, checked) ? withNewestValues(tx, checked) : checked
+  return newest === checked ? checked : checkSpec(tx, tx.hooks, newest, service, routes)
 }
 
-function withPreviousSpec(service: Service): Service {
+function withPreviousSpec(view: StoreView, service: Service): Service {
   if (service.previousSpec === undefined) {
     throw new ShoalError(
       'failed-precondition',
@@ -171,11 +177,14 @@ function withPreviousSpec(service: Service): Service {
       `service ${service.id} does not have a previous spec`,
     )
   }
-  return {
-    ...service,
-    spec: withNewestLogin(service.previousSpec, service.spec),
-    specVersion: service.previousSpecVersion,
-  }
+  const previous = withNewestLogin(service.previousSpec, service.spec)
+  const kept = withVersions(previous, each =>
+    view.get(each.kind, each.id)?.isRotatedOut === true ? provenVersion(view, service, each) : undefined,
+  )
+  // Rotated values stay, unless the rotation itself is the change to undo.
+  return kept === previous || haveSameTasks(kept, service.spec)
+    ? { ...service, spec: previous, specVersion: service.previousSpecVersion }
+    : { ...service, spec: kept, specVersion: nextSpecVersion(service, view.version) }
 }
 
 function withGoodSpec(service: Service): Service {

@@ -13,6 +13,7 @@ import type { AdmissionHooks } from '../store/admission-hooks.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { nodeOfGroup, serviceGroups } from '../store/groups/service-groups.ts'
 import { compareClaims, hostOfVolume } from '../store/volume-records.ts'
+import { oldValuesIn, wouldRunAgain } from './blob-values.ts'
 import { firstStartWarnings } from './database-sharing.ts'
 import { httpWarnings } from './http-warnings.ts'
 import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
@@ -37,10 +38,17 @@ export function serviceWarnings(
     ...new Set([
       ...warnings,
       ...changes,
+      ...oldValueWarnings(view, service),
       ...splitGroupWarnings(view, service),
       ...httpWarnings(view, service, routeCache, nowMs),
     ]),
   ]
+}
+
+function oldValueWarnings(view: StoreView, service: Service): readonly string[] {
+  const old = oldValuesIn(view, service.spec?.task)
+  if (old.length === 0 || wouldRunAgain(view, service)) return []
+  return [`it has the old value of ${old.join(' and ')}; a restart gives it the new one`]
 }
 
 /** Tasks stay with their data, so volumes from before a group was formed can keep its members apart. */

@@ -28,7 +28,8 @@ export interface BlobUpdate<S extends BlobSpec> {
 
 /**
  * Updates a secret or config. Labels change in place, and so does data that nothing uses. Otherwise new data makes a
- * new version under the same name; services keep the old one until they are updated (D-831).
+ * new version under the same name; services keep the old one until they are updated (D-831). A rotation also marks
+ * the versions, for rollbacks and the history of stacks.
  * @returns id of the newest version
  * @throws ShoalError `invalid-spec`, `earlier-version` (failed-precondition), `out-of-sequence`
  */
@@ -49,13 +50,19 @@ export function updateBlob<S extends BlobSpec>(tx: StoreTx, update: BlobUpdate<S
   if (tx.cluster()?.spec?.annotations?.labels[IMMUTABLE_SECRETS] === 'true') throw onlyLabelsError()
   if (isEarlierVersion(blob)) throw earlierVersionError(tx, kind, blob)
   update.validate(wanted)
-  if (!isBlobNeeded(tx, kind, blob.id)) return put(tx, kind, { ...blob, spec: wanted, meta })
   const name = blobNameOf(blob)
-  const same = versionsOf(tx, kind, name).find(version => hasSameContent(version, wanted))
-  put(tx, kind, { ...blob, spec: renamed(spec, ''), earlierVersionOf: name, meta })
+  const earlier = versionsOf(tx, kind, name).filter(isEarlierVersion)
+  const same = earlier.find(version => hasSameContent(version, wanted))
+  const asNewest = { earlierVersionOf: '', rotatedBy: request.rotation?.person, isRotatedOut: undefined }
+  const asReplaced = request.rotation && { isRotatedOut: true }
+  for (const version of earlier)
+    if (asReplaced && version !== same && version.isRotatedOut !== true) put(tx, kind, { ...version, ...asReplaced })
+  if (same === undefined && !isBlobNeeded(tx, kind, blob.id))
+    return put(tx, kind, { ...blob, ...asNewest, spec: wanted, meta })
+  put(tx, kind, { ...blob, ...asReplaced, spec: renamed(spec, ''), earlierVersionOf: name, meta })
   if (same?.spec !== undefined)
-    return put(tx, kind, withLabels({ ...same, spec: renamed(same.spec, name), earlierVersionOf: '' }, labels))
-  tx.create(kind, make(kind === 'secret' ? 'Secret' : 'Config', { id: newId, spec: wanted }))
+    return put(tx, kind, withLabels({ ...same, ...asNewest, spec: renamed(same.spec, name) }, labels))
+  tx.create(kind, make(kind === 'secret' ? 'Secret' : 'Config', { ...asNewest, id: newId, spec: wanted }))
   return newId
 }
 

@@ -12,6 +12,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
+import { withNewestValues } from '../control/blob-values.ts'
 import { nextSpecVersion } from '../store/spec-version.ts'
 
 /**
@@ -58,9 +59,10 @@ export function followUpdates(plan: ServicePlan): void {
     occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < updatedAtMs
   if (!plan.tasks().some(predatesUpdate)) return plan.updateService({ ...service, followedUntilMs: updatedAtMs })
   const { updateStatus: _, ...rest } = service
+  const task = { ...service.spec.task, forceUpdate: service.spec.task.forceUpdate + 1 }
   plan.updateService({
     ...rest,
-    spec: { ...service.spec, task: { ...service.spec.task, forceUpdate: service.spec.task.forceUpdate + 1 } },
+    spec: withNewestValues(plan.view, { ...service.spec, task }),
     specVersion: nextSpecVersion(service),
     previousSpec: service.spec,
     previousSpecVersion: service.specVersion,

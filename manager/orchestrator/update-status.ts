@@ -4,6 +4,7 @@ import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Outcome, Service, Task, UpdateState, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { failureIn, isWaitForImage, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { isRolling } from '../../src/api/swarm/update-state.ts'
+import { oldValuesIn } from '../control/blob-values.ts'
 import { lacksRollout } from '../store/rollout.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -65,12 +66,15 @@ function rollBack(plan: ServicePlan, because: string): void {
   if (good?.updateStatus === undefined || fault !== undefined)
     return setState(plan, 'paused', `update paused ${because}; ${fault}`)
   const { previousSpec: _, previousSpecFailed: _failed, updateStatus, ...rest } = good
+  const { reason, taskId } = explainUpdate(plan, `update rolled back ${because}`)
+  const old = oldValuesIn(plan.view, good.spec?.task)
   const service: Service = {
     ...rest,
     previousSpecVersion: 0,
     rollout: {
       ...((lacksRollout(plan.service) ? undefined : rest.rollout) ?? plan.newRollout()),
-      ...explainUpdate(plan, `update rolled back ${because}`),
+      reason: old.length === 0 ? reason : `${reason}; it has the old value of ${old.join(' and ')}`,
+      taskId,
       isRolledBack: true,
     },
     updateStatus: {

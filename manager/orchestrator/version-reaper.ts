@@ -1,11 +1,16 @@
 import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
 import type { TaskSpec } from '../../src/api/generated/specs.ts'
 import { hasStopped } from '../../src/api/swarm/task-state.ts'
-import { blobIdsOf, blobIdsOfStack, isBlobNeeded, isEarlierVersion, type BlobKind } from '../store/blob-versions.ts'
+import {
+  BLOB_KINDS,
+  blobIdsOf,
+  blobIdsOfStack,
+  isBlobNeeded,
+  isEarlierVersion,
+  type BlobKind,
+} from '../store/blob-versions.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-
-const KINDS: readonly BlobKind[] = ['secret', 'config']
 
 /** Deletes earlier versions of secrets and configs that are no longer used (D-831). Key: kind/id. */
 export class VersionReaper implements Reconciler {
@@ -19,7 +24,8 @@ export class VersionReaper implements Reconciler {
   }
 
   *keys(view: StoreView): Iterable<string> {
-    for (const kind of KINDS) for (const blob of view.list(kind)) if (isEarlierVersion(blob)) yield `${kind}/${blob.id}`
+    for (const kind of BLOB_KINDS)
+      for (const blob of view.list(kind)) if (isEarlierVersion(blob)) yield `${kind}/${blob.id}`
   }
 
   /** The earlier versions that the changed service, stack or task used, since it may have been their last user. */
@@ -27,7 +33,7 @@ export class VersionReaper implements Reconciler {
     if (change.kind === 'service' && change.old !== undefined)
       for (const { task } of reachableSpecsOf(change.old)) yield* earlierVersionsIn(view, task)
     if (change.kind === 'stack' && change.old !== undefined)
-      for (const kind of KINDS) yield* earlierVersionsOf(view, kind, blobIdsOfStack(change.old, kind))
+      for (const kind of BLOB_KINDS) yield* earlierVersionsOf(view, kind, blobIdsOfStack(change.old, kind))
     if (change.kind === 'task' && (change.action === 'remove' || hasStopped(change.object)))
       yield* earlierVersionsIn(view, change.object.spec)
     if ((change.kind === 'secret' || change.kind === 'config') && isEarlierVersion(change.object))
@@ -36,7 +42,7 @@ export class VersionReaper implements Reconciler {
 }
 
 function* earlierVersionsIn(view: StoreView, spec: TaskSpec | undefined): Iterable<string> {
-  for (const kind of KINDS) yield* earlierVersionsOf(view, kind, blobIdsOf(spec, kind))
+  for (const kind of BLOB_KINDS) yield* earlierVersionsOf(view, kind, blobIdsOf(spec, kind))
 }
 
 function* earlierVersionsOf(view: StoreView, kind: BlobKind, ids: readonly string[]): Iterable<string> {

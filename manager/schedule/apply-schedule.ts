@@ -4,6 +4,7 @@ import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
 import { missedRun, overlappedRun } from '../../src/api/swarm/status-messages.ts'
 import { hasStopped, isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { withNewestValues } from '../control/blob-values.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { nextSpecVersion } from '../store/spec-version.ts'
 import { tryScheduleLabels, type ScheduleSettings } from './schedule-labels.ts'
@@ -86,7 +87,9 @@ function runDue(
     !isJobMode(serviceMode(service))
   )
     return withStatus(service, { ...next, message: `skipped the run of ${dueText}: an update is paused` })
-  const run = startRun(service, settings.replicas, nowMs)
+  const started = startRun(service, settings.replicas, nowMs)
+  const spec = started.spec && withNewestValues(view, started.spec)
+  const run = spec === started.spec ? started : { ...started, spec, specVersion: nextSpecVersion(service) }
   return withStatus(run, noteRun(next, run, nowMs))
 }
 

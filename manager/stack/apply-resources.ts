@@ -7,7 +7,7 @@ import { createConfig, createSecret, updateConfig, updateSecret } from '../contr
 import { createClusterVolume } from '../control/cluster-volume-commands.ts'
 import { createNetwork } from '../control/network-commands.ts'
 import { isSameContent } from '../control/same-content.ts'
-import type { BlobKind } from '../store/blob-versions.ts'
+import { versionsOf, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { stackChange, withErrorPrefix } from './stack-change.ts'
 
@@ -28,7 +28,10 @@ type BlobSpec = SecretSpec | ConfigSpec
 /** Limit on the config data shown per object, so that one response can hold changes to many configs. */
 const SHOWN_BYTES_MAX = 64 * 2 ** 10
 
-/** Creates a secret or config, or updates the data and labels of the existing one with its name. */
+/**
+ * Creates a secret or config, or updates the data and labels of the existing one with its name. Warns if that undoes a
+ * rotation.
+ */
 export function applyBlob(tx: StoreTx, kind: BlobKind, wanted: BlobSpec, newId: string): StackChange {
   const name = wanted.annotations?.name ?? ''
   const existing = tx.findByName(kind, name)
@@ -42,8 +45,11 @@ export function applyBlob(tx: StoreTx, kind: BlobKind, wanted: BlobSpec, newId: 
     // Clients never get a secret's data, so a spec without data keeps it.
     const asked = hasContent(wanted) || spec === undefined ? wanted : { ...spec, annotations: wanted.annotations }
     if (isSameContent(spec, asked)) return stackChange({ kind, action: 'none', id: existing.id, name })
+    const rotatedOut = versionsOf(tx, kind, name).filter(version => version.isRotatedOut)
     const request = updateRequest(kind, existing.id, existing.meta?.version ?? 0, asked)
     const id = kind === 'secret' ? updateSecret(tx, request, newId) : updateConfig(tx, request, newId)
+    const dataChanged = !isSameContent({ ...spec, annotations: undefined }, { ...asked, annotations: undefined })
+    const isUndone = dataChanged && rotatedOut.some(version => version.id === id)
     return stackChange({
       kind,
       action: 'update',
@@ -51,7 +57,8 @@ export function applyBlob(tx: StoreTx, kind: BlobKind, wanted: BlobSpec, newId: 
       name,
       before: displaySpec(kind, spec),
       after: displaySpec(kind, asked),
-      dataChanged: !isSameContent({ ...spec, annotations: undefined }, { ...asked, annotations: undefined }),
+      dataChanged,
+      problems: isUndone ? [`brings back the value that ${existing.rotatedBy || 'a rotation'} has replaced`] : [],
     })
   })
 }

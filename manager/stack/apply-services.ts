@@ -6,12 +6,13 @@ import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { versionIn, wouldRunAgain } from '../control/blob-values.ts'
 import type { PlannedServices } from '../control/check-http-routes.ts'
 import { createService, updateService } from '../control/service-commands.ts'
 import { serviceWarnings } from '../control/service-warnings.ts'
 import { refuseBadSharing, sharingProblems } from '../control/volume-sharing.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
-import { blobIdsOf } from '../store/blob-versions.ts'
+import { blobIdsOf, referencesOf, withVersions, type BlobReference } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { BlobUse } from '../control/revision-content.ts'
 import { isSameContent } from '../control/same-content.ts'
@@ -56,7 +57,8 @@ export function applyServices(
   }
   const changes = wanted.map(spec => {
     const service = existingServiceFor(spec)
-    const resolved = withBlobIds(spec, blobIdOf)
+    // Missing secrets and configs are refused later.
+    const resolved = withVersions(spec, ({ kind, name }) => blobIdOf({ service: nameOf({ spec }), kind, name }))
     return withErrorPrefix(`service ${nameOf({ spec })}`, () =>
       service === undefined
         ? createOne(tx, resolved, nextId(), { nowMs, routes: routeCache, planned })
@@ -98,7 +100,7 @@ function updateOne(
   const hasNewBlobs = !isSameContent(blobsOf(before.spec), blobsOf(spec))
   const isForced = (spec.task?.forceUpdate ?? 0) > (before.spec?.task?.forceUpdate ?? 0)
   const isSame =
-    !hasNewBlobs &&
+    (!hasNewBlobs || isSparedRotation(tx, before, spec)) &&
     !isForced &&
     isSameContent(plain(clientSpecOf(tx, before)), plain(clientSpecOf(tx, { ...before, spec })))
   const auth = spec.task?.container?.registryAuth ?? ''
@@ -109,7 +111,10 @@ function updateOne(
   const present = tx.get('service', id) ?? before
   if (!isSameContent(present.spec, before.spec)) tx.update('service', { ...present, spec: before.spec })
   const version = tx.get('service', id)?.meta?.version ?? 0
-  const request = make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service: spec } })
+  // New registry credentials alone must not bring the rotation that the service was spared.
+  const isRunAgain = !isSame || isJobMode(serviceMode(before))
+  const service = isRunAgain ? spec : withVersions(spec, each => versionIn(before.spec, each))
+  const request = make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service } })
   updateService(tx, request, nowMs, routes, planned)
   if (isSame) return stackChange({ kind: 'service', id, name })
   return stackChange({
@@ -121,6 +126,13 @@ function updateOne(
     after: shownSpec(tx, id),
     dataChanged: hasNewBlobs,
   })
+}
+
+/** Whether the spec's other values all come from rotations, which repeat no migration or completed command. */
+function isSparedRotation(view: StoreView, before: Service, spec: ServiceSpec): boolean {
+  const isSpared = ({ kind, name, id }: BlobReference): boolean =>
+    id === versionIn(before.spec, { kind, name }) || view.get(kind, id)?.rotatedBy !== undefined
+  return referencesOf(spec.task).every(isSpared) && wouldRunAgain(view, before)
 }
 
 function refuseOtherMode(before: Service, spec: ServiceSpec): void {
@@ -145,38 +157,6 @@ function shownSpec(view: StoreView, id: string): { readonly service: ServiceSpec
 
 function blobsOf(spec: ServiceSpec | undefined): readonly string[] {
   return [...blobIdsOf(spec?.task, 'secret'), ...blobIdsOf(spec?.task, 'config')]
-}
-
-/** Resolves secrets and configs by name. Missing ones are refused later. */
-function withBlobIds(spec: ServiceSpec, blobIdOf: StackContext['blobIdOf']): ServiceSpec {
-  const { container } = spec.task ?? {}
-  if (spec.task === undefined || container === undefined) return spec
-  const { privileges } = container
-  const service = nameOf({ spec })
-  const configId = (name: string, id: string): string => blobIdOf({ service, kind: 'config', name }) ?? id
-  return {
-    ...spec,
-    task: {
-      ...spec.task,
-      container: {
-        ...container,
-        secrets: container.secrets.map(reference => ({
-          ...reference,
-          secretId: blobIdOf({ service, kind: 'secret', name: reference.secretName }) ?? reference.secretId,
-        })),
-        configs: container.configs.map(reference => ({
-          ...reference,
-          configId: configId(reference.configName, reference.configId),
-        })),
-        ...(privileges !== undefined && {
-          privileges: {
-            ...privileges,
-            credentialSpecConfig: configId(privileges.credentialSpecConfig, privileges.credentialSpecConfig),
-          },
-        }),
-      },
-    },
-  }
 }
 
 /** Keeps the counter of forced updates, which stack files do not have: a reset would replace every task. */

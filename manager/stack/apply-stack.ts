@@ -2,8 +2,15 @@ import type { Service, StackRevision } from '../../src/api/generated/objects.ts'
 import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/generated/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { AFTER_FAILURE, revisionCause, STACK_LABEL } from '../../src/api/swarm/stack.ts'
+import {
+  AFTER_FAILURE,
+  HELD_REPLICAS_LABEL,
+  revisionCause,
+  STACK_LABEL,
+  STOPPED_LABEL,
+} from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { oldValuesIn, wouldRunAgain } from '../control/blob-values.ts'
 import { withOwnHostSettings } from '../control/host-settings.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import { removeService } from '../control/service-commands.ts'
@@ -13,7 +20,8 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob, applyClusterVolume, applyNetwork } from './apply-resources.ts'
 import { applyServices } from './apply-services.ts'
 import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
-import { blobIdIn, hasSpecOf, specIn, type BlobUse } from '../control/revision-content.ts'
+import { restoredVersion, withoutKeptValues } from './restored-values.ts'
+import { hasSpecOf, specIn, type BlobUse } from '../control/revision-content.ts'
 import { findTarget, type RollbackTarget } from './rollback-target.ts'
 import { withErrorPrefix, stackChange } from './stack-change.ts'
 import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
@@ -24,7 +32,7 @@ const FILE_BYTES_MAX = 2 ** 20
 
 export interface AppliedStack extends Pick<
   StackRevision,
-  'cause' | 'message' | 'file' | 'commit' | 'origin' | 'rollbackTo' | 'inputs'
+  'cause' | 'message' | 'file' | 'commit' | 'origin' | 'rollbackTo' | 'inputs' | 'person'
 > {
   readonly changes: readonly StackChange[]
 }
@@ -44,10 +52,11 @@ export function applyStack(
   const target = request.content === undefined ? findTarget(tx.get('stack', name), name, request.revision) : undefined
   const revision = target?.revision
   const sourceOf = (service: string): StackRevision | undefined => target?.substitutes.get(service) ?? revision
+  const { restored, kept = [] } = revision === undefined ? {} : withoutKeptValues(tx, request, revision)
   const content =
-    revision === undefined
+    restored === undefined
       ? tx.hooks.reduce((asked, each) => each.adjustStack?.(tx, name, asked) ?? asked, labelled(request.content, name))
-      : contentOf(tx, name, revision)
+      : contentOf(tx, name, restored)
   if (content.file.length > FILE_BYTES_MAX)
     throw invalidSpec(`the stack file is larger than ${FILE_BYTES_MAX} bytes; put large data into files of configs`)
   refuseDuplicateNames(content)
@@ -66,6 +75,7 @@ export function applyStack(
   const secretsBefore = new Map(
     content.secrets.map(spec => [nameOf({ spec }).toLowerCase(), tx.findByName('secret', nameOf({ spec }))?.spec]),
   )
+  changes.push(...kept)
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
@@ -76,12 +86,12 @@ export function applyStack(
   const specToRestore = (spec: ServiceSpec): ServiceSpec => {
     const source = sourceOf(nameOf({ spec }))
     if (source === undefined) return spec
-    const restored = withoutRerun(tx, source, keepManualChanges(tx, request, specIn(source, nameOf({ spec })) ?? spec))
-    return withOwnHostSettings(restored, tx.findByName('service', nameOf({ spec }))?.spec)
+    const held = withoutRerun(tx, source, keepManualChanges(tx, request, specIn(source, nameOf({ spec })) ?? spec))
+    return withOwnHostSettings(held, tx.findByName('service', nameOf({ spec }))?.spec)
   }
   const blobIdOf = (use: BlobUse): string | undefined => {
     const source = sourceOf(use.service)
-    return (tx.get(use.kind, (source && blobIdIn(source, use)) ?? '') ?? tx.findByName(use.kind, use.name))?.id
+    return source === undefined ? tx.findByName(use.kind, use.name)?.id : restoredVersion(tx, request, source, use)
   }
   changes.push(
     ...applyServices(
@@ -104,25 +114,57 @@ export function applyStack(
     cause: revision === undefined ? 'deployment' : request.afterFailure ? 'automatic-rollback' : 'manual-rollback',
     rollbackTo: revision?.number,
     inputs: request.content?.inputs,
-    message:
-      revision === undefined
-        ? ''
-        : `rollback to ${revision.number}${request.afterFailure === true ? AFTER_FAILURE : ''}`,
+    message: revision === undefined ? '' : rollbackMessage(tx, request, revision, changes),
+    person: revision === undefined || request.afterFailure === true ? undefined : request.person,
     file: content.file,
     commit: content.commit,
     origin: content.origin,
   }
 }
 
-/** Adds a warning if a service does not get the target revision's version, or if the rollback stops it. */
+/** Nobody reads the plan of an automatic rollback, so its message names the old values that are in use afterwards. */
+function rollbackMessage(
+  view: StoreView,
+  { name, afterFailure }: ChangeStackRequest,
+  { number }: StackRevision,
+  changes: readonly StackChange[],
+): string {
+  if (afterFailure !== true) return `rollback to ${number}`
+  const old = new Set([
+    ...changes.flatMap(change => (change.kind === 'secret' && change.dataChanged ? `secret ${change.name}` : [])),
+    ...stackObjects(view, name).services.flatMap(service =>
+      wouldRunAgain(view, service) ? [] : oldValuesIn(view, service.spec?.task),
+    ),
+  ])
+  const values = old.size === 0 ? '' : `, with the old value of ${[...old].join(' and ')},`
+  return `rollback to ${number}${values}${AFTER_FAILURE}`
+}
+
+/** Says if a secret gets an old value, a service does not get the target revision's version, or it is stopped. */
 function withRollbackWarnings(change: StackChange, { revision, substitutes }: RollbackTarget): StackChange {
   const source = (change.kind === 'service' && substitutes.get(change.name)) || revision
   const [before = 0, after] = [change.before, change.after].map(spec => spec?.service?.replicated?.replicas)
   const problems = [...change.problems]
+  if (change.kind === 'secret' && change.dataChanged && problems.length === 0)
+    problems.push(`brings back the value of revision ${revision.number}, which has been replaced`)
   if (source !== revision)
     problems.push(
       `it gets its version of revision ${source.number}, because that of ${revision.number} has not run well`,
     )
+  const { service: spec } = change.after ?? {}
+  const { [HELD_REPLICAS_LABEL]: held, ...labels } = spec?.annotations?.labels ?? {}
+  if (spec !== undefined && held !== undefined && !(STOPPED_LABEL in labels)) {
+    // How the job is held is internal, so the plan shows it with the replicas and labels that it has now.
+    const present = change.before?.service
+    const wasHeld = present?.annotations?.labels[HELD_REPLICAS_LABEL]
+    const annotations = { name: change.name, labels: { ...labels, ...(wasHeld && { [HELD_REPLICAS_LABEL]: wasHeld }) } }
+    const shown = { ...spec, annotations, replicated: present?.replicated ?? { replicas: Number(held) } }
+    return {
+      ...change,
+      after: { service: shown },
+      problems: [...problems, 'it is not run again until the next deployment'],
+    }
+  }
   if (before > 0 && after === 0)
     problems.push(`the rollback stops it, because it has 0 replicas in revision ${source.number}`)
   return { ...change, problems }

@@ -17,6 +17,8 @@ export interface ChangedStack {
   readonly changes: readonly StackChange[]
   /** The number of the newest revision before the change. */
   readonly base: number
+  /** The revision that a rollback restores. */
+  readonly target: StackRevision | undefined
 }
 
 /** @throws the errors of applyStack() and confine() */
@@ -35,8 +37,9 @@ export function changeStack(
   const applied = confine(tx, { deployer, services: content?.services }, confined =>
     applyStack(confined, request, nextId, nowMs),
   )
+  const target = tx.get('stack', name)?.revisions.find(({ number }) => number === applied.rollbackTo)
   recordChange(tx, request, applied, last, nowMs)
-  return { changes: applied.changes, base: last?.number ?? 0 }
+  return { changes: applied.changes, base: last?.number ?? 0, target }
 }
 
 /**
@@ -53,7 +56,12 @@ function recordChange(
   const { name, client } = request
   const stack = tx.get('stack', name)
   const stored = stack?.revisions.at(-1)
-  const isSame = stack !== undefined && stored !== undefined && isSameRevision(stored, contentInUse(tx, name))
+  // The content has no versions of external secrets and configs, so their changes show only in the services.
+  const isSame =
+    stack !== undefined &&
+    stored !== undefined &&
+    isSameRevision(stored, contentInUse(tx, name)) &&
+    !changes.some(({ dataChanged, kind }) => kind === 'service' && dataChanged)
   const state = isSame ? revisionState(stack, stored) : undefined
   const policy = policyOf(tx, request)
   if (state !== 'running' && state !== 'succeeded') {

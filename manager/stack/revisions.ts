@@ -8,6 +8,7 @@ import { managersWithout } from '../store/outdated-managers.ts'
 import { rolloutOf, runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { rollbackTarget } from './rollback-target.ts'
+import { rotationNote, rotationsSince } from './rotations.ts'
 
 /** Revisions kept of each stack. Each may keep versions of secrets and configs alive. */
 export const REVISIONS_MAX = 10
@@ -19,7 +20,8 @@ export const OUTSIDE_CHANGE = { client: '', cause: 'outside-change', message: NO
 
 /** What the caller knows of a new revision. */
 export type RevisionNote = Pick<StackRevision, 'client' | 'cause' | 'message' | 'file' | 'awaited'> &
-  Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs' | 'addressCheck'>
+  Pick<StackRevision, 'commit' | 'origin' | 'unconfirmed' | 'onFailure' | 'rollbackTo' | 'inputs' | 'addressCheck'> &
+  Pick<StackRevision, 'person'>
 
 /** Whether all managers support stack objects. An older manager stops when it receives one (D-981). */
 export function areStacksSupported(view: StoreView): boolean {
@@ -42,8 +44,12 @@ export function addRevision(
   const stack = tx.get('stack', name)
   // After scaling or an image update, inherit the origin (repository, folder, commit), but not the person who deployed.
   const inheritedOrigin = note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined
+  const rotation = rotationNote(tx, name, note.rollbackTo === undefined ? last : undefined)
   const revision: StackRevision = {
     ...note,
+    ...rotation,
+    // A rotation leaves the stack at its commit.
+    ...(rotation.isRotation && note.cause === 'outside-change' && { file: last?.file ?? '', commit: last?.commit }),
     ...contentInUse(tx, name),
     number: (last?.number ?? 0) + 1,
     createdAtMs: nowMs,
@@ -63,8 +69,8 @@ export function addRevision(
 function trimmed(stack: Stack): Stack {
   if (stack.revisions.length <= REVISIONS_MAX) return stack
   const good = stack.revisions.findLast(each => revisionState(stack, each) === 'succeeded')
-  const { revision, substitutes } = rollbackTarget(stack) ?? {}
-  const needed = [good, revision, ...(substitutes?.values() ?? [])]
+  const { revision, undone, substitutes } = rollbackTarget(stack) ?? {}
+  const needed = [good, revision, undone, ...(substitutes?.values() ?? [])]
   const dropped = stack.revisions.slice(0, -1).find(each => !needed.includes(each)) ?? stack.revisions[0]
   return { ...stack, revisions: stack.revisions.filter(each => each !== dropped) }
 }
@@ -95,7 +101,8 @@ export function unrecordedChanges(
   const changed = services.filter(service =>
     service.rollout?.isRolledBack
       ? !isRolloutOf(last, service)
-      : !hasSpecOf(view, last, service) && (rollbacks === 'count' || !isUndone(service)),
+      : (!hasSpecOf(view, last, service) || rotationsSince(view, last, service).length > 0) &&
+        (rollbacks === 'count' || !isUndone(service)),
   )
   if (changed.length > 0) return changed
   return (rollbacks === 'ignore' && services.some(isUndone)) || isSameRevision(last, contentInUse(view, name))

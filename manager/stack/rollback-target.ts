@@ -12,6 +12,8 @@ const ACCEPTED_MS = 3_600_000
 
 export interface RollbackTarget {
   readonly revision: StackRevision
+  /** The deployment that the rollback undoes; absent if a user has named the target. */
+  readonly undone?: StackRevision
   /** By service name: the revision whose version it gets instead, because its version in `revision` has failed. */
   readonly substitutes: ReadonlyMap<string, StackRevision>
 }
@@ -21,7 +23,8 @@ export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
   const { revisions } = stack
   const hasFailed = (revision: StackRevision): boolean => revisionState(stack, revision) === 'failed'
   // Skip failed automatic image updates: they undo themselves, so the deployment to undo is the one before.
-  const latest = revisions.findLast(each => each.client !== IMAGE_UPDATES || !hasFailed(each))
+  // Skip rotations too, unless they have failed: undoing one would keep the code and bring back the replaced value.
+  const latest = revisions.findLast(each => (hasFailed(each) ? each.client !== IMAGE_UPDATES : !each.isRotation))
   if (latest === undefined) return undefined
   const revision = revisions.findLast(
     each =>
@@ -39,7 +42,7 @@ export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
     const source = [latest, ...revisions.filter(each => each.number < revision.number)].findLast(hadRunWell)
     return wasTried && source !== undefined ? [[name, source] as const] : []
   })
-  return { revision, substitutes: new Map(substitutes) }
+  return { revision, undone: latest, substitutes: new Map(substitutes) }
 }
 
 /** `revision`, with its stopped services started if `latest` runs them. A rollback must not merely undo a start. */
@@ -84,6 +87,8 @@ function whyNotFound(revisions: readonly StackRevision[], number: number): strin
   if (revisions.length === 0) return 'does not exist, or has no revisions yet'
   const kept = `kept: ${revisions.map(revision => revision.number).join(', ')}`
   if (number !== 0) return `has no revision ${number}; ${kept}`
+  if (revisions.length > 1 && revisions.slice(1).every(({ isRotation }) => isRotation))
+    return `has had only rotations since revision ${revisions[0]?.number}, which a rollback keeps; ${kept}`
   // `unapproved` marks a revision that has failed or was superseded.
   if (!revisions.slice(0, -1).some(({ unapproved }) => unapproved)) return `has no revision before the last; ${kept}`
   return `has no earlier revision that ran well; to use one anyway, name its number; ${kept}`

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { encode } from '../../src/api/codec/codec.ts'
 import type { ForecastNodesRequest, ForecastNodesResponse } from '../../src/api/generated/control.ts'
-import type { Stack } from '../../src/api/generated/objects.ts'
+import type { Stack, StackCommit, StackRevision } from '../../src/api/generated/objects.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
@@ -51,10 +51,16 @@ export class StackService {
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(request)
     return this.#store.rehearse(tx => {
-      const { changes, base: revision } = this.#change(tx, request, ids, nowMs)
+      const { changes, base: revision, target } = this.#change(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       const watched = this.#leases.isHeld(request.name) ? { watched: true } : {}
-      return { planId, revision, ...forecast(tx, changes, nowMs, inventories), ...watched }
+      return {
+        planId,
+        revision,
+        ...forecast(tx, changes, nowMs, inventories),
+        ...watched,
+        ...(target && { target: { number: target.number, commit: commitOf(target) } }),
+      }
     })
   }
 
@@ -118,6 +124,14 @@ export class StackService {
   #newIds(request: ChangeStackRequest): readonly string[] {
     return Array.from({ length: idsNeeded(this.#store.view(), request) }, () => createId(this.#random))
   }
+}
+
+/** A manual change inherits the origin of the revision before it, but is no longer what that commit says. */
+function commitOf(revision: StackRevision): StackCommit | undefined {
+  const { commit, origin, isRotation } = revision
+  if (revisionCause(revision) === 'outside-change' && isRotation !== true) return undefined
+  if (commit !== undefined || !origin?.commit) return commit
+  return { id: origin.commit, subject: origin.isModified ? 'with uncommitted changes' : '' }
 }
 
 function checkDeployerScope({ name, deployer }: Pick<ChangeStackRequest, 'name' | 'deployer'>): void {

@@ -1,9 +1,8 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { runProgram } from '../system/run-program.ts'
 import type { Endpoint } from './endpoint.ts'
 import { makeSocketFolder } from './socket-folder.ts'
-import { sshArguments } from './ssh-connection.ts'
+import { readSshSettings, sshArguments } from './ssh-connection.ts'
 
 /** Ends a silently dead connection after 15 seconds; otherwise the command would wait forever. */
 const KEEPALIVE = ['ServerAliveInterval=5', 'ServerAliveCountMax=3']
@@ -37,7 +36,5 @@ export async function shareLogin(endpoint: Endpoint): Promise<{ readonly endpoin
 }
 
 async function hasControlPath(args: readonly string[]): Promise<boolean> {
-  // A missing ssh is reported by the first connection.
-  const settings = await runProgram(['ssh', '-G', ...args]).catch(() => undefined)
-  return /^controlpath /m.test(settings?.stdout ?? '')
+  return /^controlpath /m.test(await readSshSettings(args))
 }

@@ -1,6 +1,8 @@
 import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { Duplex } from 'node:stream'
-import { ShoalError } from '../base/errors.ts'
+import { messageOf, ShoalError } from '../base/errors.ts'
+import { memoize } from '../base/memoize.ts'
+import { runProgram } from '../system/run-program.ts'
 import { DEFAULT_HOST, type SshEndpoint } from './endpoint.ts'
 import { shellQuote } from './shell-quote.ts'
 
@@ -17,15 +19,26 @@ export const SSH_FAILED = 255
  * output to the daemon's socket. Ends with the ssh process.
  */
 export class SshConnection extends Duplex {
-  readonly #child: ChildProcess
   readonly #endpoint: SshEndpoint
+  #child: ChildProcess | undefined
   #stderr = ''
   #hasAnswered = false
 
   constructor(endpoint: SshEndpoint) {
     super({ allowHalfOpen: true })
     this.#endpoint = endpoint
-    const child = spawnSsh(endpoint.sshArguments ?? sshArguments(endpoint))
+  }
+
+  override _construct(done: (error?: Error | null) => void): void {
+    this.#start().then(
+      () => done(),
+      (error: unknown) => done(this.#failure(messageOf(error))),
+    )
+  }
+
+  async #start(): Promise<void> {
+    const endpoint = this.#endpoint
+    const child = spawnSsh(endpoint.sshArguments ?? sshArguments(endpoint), await usesMaster(endpoint))
     this.#child = child
     child.stdout.on('data', (chunk: Buffer) => {
       this.#hasAnswered = true
@@ -47,18 +60,18 @@ export class SshConnection extends Duplex {
   }
 
   override _read(): void {
-    this.#child.stdout?.resume()
+    this.#child?.stdout?.resume()
   }
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: (error?: Error | null) => void): void {
-    if (this.#child.stdin?.writable === true) this.#child.stdin.write(chunk, () => done())
+    if (this.#child?.stdin?.writable === true) this.#child.stdin.write(chunk, () => done())
     else done()
   }
   override _final(done: () => void): void {
-    this.#child.stdin?.end()
+    this.#child?.stdin?.end()
     done()
   }
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    this.#child.kill()
+    this.#child?.kill()
     done(error)
   }
 
@@ -93,16 +106,44 @@ export class SshConnection extends Duplex {
 
 /**
  * Starts an ssh that survives ctrl-C once it is logged in, because `run` needs the connection to forward the signal.
- * A session of its own would do that too, but ssh could then not ask for a passphrase.
+ * It inherits an ignored SIGINT, since in a session of its own it could not ask for a passphrase. The client of a
+ * master handles SIGINT regardless, but asks for nothing, so it does get a session.
  */
-function spawnSsh(args: readonly string[]): ChildProcessWithoutNullStreams {
+function spawnSsh(args: readonly string[], isClientOfMaster: boolean): ChildProcessWithoutNullStreams {
   if (process.platform === 'win32') return spawn('ssh', args)
-  const child = spawn('/bin/sh', ['-c', 'trap "" INT; exec ssh "$@"', 'sh', ...args])
+  const child = spawn('/bin/sh', ['-c', 'trap "" INT; exec ssh "$@"', 'sh', ...args], { detached: isClientOfMaster })
   const abortLogin = (): void => void child.kill()
   const endLogin = (): void => void process.off('SIGINT', abortLogin)
   process.once('SIGINT', abortLogin)
   child.stdout.once('data', endLogin)
   return child.once('close', endLogin)
+}
+
+/** Whether a connection would go through a running master of the user's ControlMaster setting. */
+async function usesMaster(endpoint: SshEndpoint): Promise<boolean> {
+  // shareLogin() sets `sshArguments` for commands that reconnect by themselves.
+  if (process.platform === 'win32' || endpoint.sshArguments !== undefined) return false
+  const args = sshArguments(endpoint)
+  const settings = await settingsOf(endpoint)
+  if (!/^controlpath /m.test(settings)) return false
+  if (await isMasterRunning(args)) return true
+  if (/^(controlpersist no|controlmaster false)$/m.test(settings)) return false
+  // With ControlPersist, the ssh that logs in becomes a client of its own master, so a separate one logs in first. It
+  // gets no pipes, because the master may keep them open.
+  const { status } = await runProgram(['ssh', ...args], { stdio: ['ignore', 'ignore', 'inherit'] })
+  if (status === SSH_FAILED) throw new Error(`exit status ${status}`)
+  return isMasterRunning(args)
+}
+
+const settingsOf = memoize((endpoint: SshEndpoint) => readSshSettings(sshArguments(endpoint)))
+
+async function isMasterRunning(args: readonly string[]): Promise<boolean> {
+  return (await runProgram(['ssh', '-O', 'check', ...args])).status === 0
+}
+
+/** The output of `ssh -G`. A missing ssh is reported by the first connection. */
+export async function readSshSettings(args: readonly string[]): Promise<string> {
+  return (await runProgram(['ssh', '-G', ...args]).catch(() => undefined))?.stdout ?? ''
 }
 
 /** The error has a socket's code, so that callers reconnect as they do over TCP. */

@@ -8,6 +8,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import { blobNameOf, type Blob } from '../../store/blob-versions.ts'
 import { findObject } from '../../store/find-object.ts'
 import type { ObjectKind, StoreTx, StoreView } from '../../store/object-store.ts'
+import { withNewestValues } from '../blob-values.ts'
 import { isBackupSecret, serviceFaults } from './check-service.ts'
 import { Ownership, type Labelled } from './ownership.ts'
 import { CONFIG_FIELDS, NETWORK_FIELDS, refusedFields, SECRET_FIELDS, SERVICE_FIELDS } from './spec-fields.ts'
@@ -103,7 +104,7 @@ function faultsOf(
   const stack = stackOf(spec.annotations)
   if (stack === undefined) return [`${kind} ${name}: it needs the label ${STACK_LABEL} with one of ${scope.join(', ')}`]
   checkInScope(scope, stack)
-  if (kind === 'service' && isOnlyScaled(before as Service | undefined, object as Service)) return []
+  if (kind === 'service' && isOnlyScaled(view, before as Service | undefined, object as Service)) return []
   const ownership = new Ownership(view, scope, stack)
   const nameFault = before === undefined ? ownership.nameFault(name) : undefined
   const faults = [
@@ -118,8 +119,12 @@ function faultsOf(
 }
 
 /** A deployer may scale, pause or restart a service even if an admin gave it settings that deployers cannot set. */
-function isOnlyScaled(before: Service | undefined, after: Service): boolean {
-  const plain = ({ spec }: Service): unknown => ({ ...spec, replicated: {}, task: { ...spec?.task, forceUpdate: 0 } })
+function isOnlyScaled(view: StoreView, before: Service | undefined, after: Service): boolean {
+  const plain = (service: Service): unknown => {
+    // A restart takes the newest values of the same secrets and configs.
+    const spec = service.spec && withNewestValues(view, service.spec)
+    return { ...spec, replicated: {}, task: { ...spec?.task, forceUpdate: 0 } }
+  }
   return before !== undefined && isDeepStrictEqual(plain(before), plain(after))
 }
 

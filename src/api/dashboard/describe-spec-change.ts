@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { replicasOf } from '../swarm/defaults.ts'
 import type { NodeSpec, ServiceSpec } from '../generated/specs.ts'
+import { haveSameTasks } from '../swarm/last-good.ts'
+import type { RollbackTarget } from './actions.ts'
 import { shortDigests } from './short-digests.ts'
 
 /** Parts of a spec by the names that users know. Values are never shown: the role `viewer` reads these texts. */
@@ -42,6 +44,24 @@ export function listServiceChanges(present: ServiceSpec, target: ServiceSpec): r
   const line = (name: string, valueOf: (spec: ServiceSpec) => string | number): readonly string[] =>
     valueOf(present) === valueOf(target) ? [] : [`${name}: ${valueOf(present)} → ${valueOf(target)}`]
   return [...line('image', image), ...line('replicas', replicasOf), ...changedParts(present, target)]
+}
+
+/**
+ * A line for each secret of which a rollback's target has another value. As the managers do, a rollback to the previous
+ * spec keeps rotated values if it undoes anything else.
+ */
+export function listReplacedValues(present: ServiceSpec, target: ServiceSpec, to: RollbackTarget): readonly string[] {
+  const [now = [], then = []] = [present, target].map(spec => spec.task?.container?.secrets)
+  const names = then
+    .filter(old => now.some(each => each.secretName === old.secretName && each.secretId !== old.secretId))
+    .map(({ secretName }) => secretName)
+  const { task } = target
+  const withPresentValues = {
+    ...target,
+    task: task?.container && { ...task, container: { ...task.container, secrets: now } },
+  }
+  const exception = to === 'previous' && !haveSameTasks(present, withPresentValues) ? ', unless it was rotated' : ''
+  return [...new Set(names)].map(name => `secret ${name}: brings back the replaced value${exception}`)
 }
 
 function changedParts(old: ServiceSpec, spec: ServiceSpec): readonly string[] {

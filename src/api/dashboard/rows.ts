@@ -9,7 +9,7 @@ import { stackOf, STOPPED_LABEL } from '../swarm/stack.ts'
 import { isOutOfMemory, isTaskDesired, isTaskServing, serviceMode, stateOf } from '../swarm/task-state.ts'
 import { dataMountsOf } from '../swarm/volume/data-mounts.ts'
 import { allowsSeveralWriters } from '../swarm/volume/volume-labels.ts'
-import { imageOf, listServiceChanges } from './describe-spec-change.ts'
+import { imageOf, listReplacedValues, listServiceChanges } from './describe-spec-change.ts'
 import {
   TASK_CURRENT,
   TASK_EXITED_EARLY,
@@ -113,7 +113,8 @@ function rollbackOf(service: Service): Pick<ServiceRow, 'rollback'> {
   const target = lastGood ?? (service.previousSpecFailed === true ? undefined : service.previousSpec)
   if (target === undefined || service.spec === undefined) return {}
   const to = lastGood === undefined ? 'previous' : 'last-good'
-  return { rollback: { to, image: imageOf(target), changes: listServiceChanges(service.spec, target) } }
+  const changes = [...listServiceChanges(service.spec, target), ...listReplacedValues(service.spec, target, to)]
+  return { rollback: { to, image: imageOf(target), changes } }
 }
 
 /**

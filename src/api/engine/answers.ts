@@ -123,12 +123,12 @@ export interface Answers {
   'POST /secrets/create': { readonly ID: string }
   'GET /secrets/{id}': swarm.Secret
   'DELETE /secrets/{id}': void
-  'POST /secrets/{id}/update': void
+  'POST /secrets/{id}/update': swarm.RotationAnswer | undefined
   'GET /configs': readonly swarm.Config[]
   'POST /configs/create': { readonly ID: string }
   'GET /configs/{id}': swarm.Config
   'DELETE /configs/{id}': void
-  'POST /configs/{id}/update': void
+  'POST /configs/{id}/update': swarm.RotationAnswer | undefined
 }
 
 export interface ActionAnswer {

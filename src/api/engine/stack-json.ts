@@ -96,6 +96,8 @@ export interface StackRollbackRequest {
   readonly PlanID?: string
   /** The last deployment has failed: the rollback is reported as a trouble. */
   readonly AfterFailure?: boolean
+  /** All secrets keep their present values. A leader whose plans have no `Target` cannot do that. */
+  readonly KeepSecrets?: boolean
 }
 
 export type StackObjectKind = 'network' | 'secret' | 'config' | 'volume' | 'service'
@@ -140,6 +142,8 @@ export interface StackPlan {
   readonly Ports?: PortCheckJson
   /** A client is watching a rollout of this stack. */
   readonly Watched?: boolean
+  /** For a rollback: the revision that it restores. Absent if the leader is older than 0.5.0. */
+  readonly Target?: { readonly Revision: number; readonly Commit?: StackCommit | undefined }
   /** Only from /file: warnings about Compose keys that have no effect, and about images without a digest. */
   readonly Warnings?: readonly string[]
 }
@@ -196,6 +200,12 @@ export interface StackRevision {
   readonly Cause?: 'deployment' | 'manual-rollback' | 'automatic-rollback' | 'outside-change'
   /** For a rollback: the revision that it restores. */
   readonly RollbackTo?: number
+  /** Who rolled back or rotated. Read it with personOf(). */
+  readonly Person?: string
+  /** The rotations that it is the first to use: "secret key rotated by ada". */
+  readonly Rotations?: readonly string[]
+  /** It changes nothing but those values. */
+  readonly IsRotation?: boolean
   /** A client has watched the rollout, and the rollout has not succeeded. */
   readonly Unconfirmed?: boolean
   /** The revision has failed or was superseded. */

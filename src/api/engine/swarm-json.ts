@@ -397,6 +397,14 @@ export interface Secret {
   readonly CreatedAt?: string
   readonly UpdatedAt?: string
   readonly Spec?: SecretSpec | null
+  /** Shoal extension: the names of the services that have an old value. Absent: none. */
+  readonly OutdatedServices?: readonly string[]
+}
+
+/** Shoal extension: the answer to the update of a secret or config with `?rotate=1`. An older leader gives none. */
+export interface RotationAnswer {
+  /** Those that use it. `Note` says why one has an old value, and is empty if its spec has the new one. */
+  readonly Services: readonly { readonly ID: string; readonly Name: string; readonly Note: string }[]
 }
 
 export interface ConfigSpec {
@@ -412,6 +420,8 @@ export interface Config {
   readonly CreatedAt?: string
   readonly UpdatedAt?: string
   readonly Spec?: ConfigSpec | null
+  /** Shoal extension: the names of the services that have an old value. Absent: none. */
+  readonly OutdatedServices?: readonly string[]
 }
 
 export interface NetworkAttachmentConfig {

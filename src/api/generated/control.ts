@@ -107,11 +107,32 @@ export interface UpdateObjectRequest {
   readonly rollBackToLastGood?: boolean
   readonly requestId?: string
   readonly deployer?: Deployer
+  /** secrets and configs: the update is not part of a deployment */
+  readonly rotation?: Rotation
 }
 
+/** restarts: update the services that use the secret or config. */
+export interface Rotation {
+  readonly person: string
+  readonly restarts: boolean
+}
+
+/** A service that uses a rotated secret or config. note: why its spec has an old value; empty: it has the new one. */
+export interface RotatedService {
+  readonly id: string
+  readonly name: string
+  readonly note: string
+}
+
+export interface RotationResult {
+  readonly services: readonly RotatedService[]
+}
+
+/** rotation: absent if none was requested, or the leader is too old for it. */
 export interface UpdateObjectResponse {
   readonly object?: StoreObject
   readonly warnings: readonly string[]
+  readonly rotation?: RotationResult
 }
 
 export interface RemoveObjectRequest {

@@ -250,6 +250,9 @@ import type {
   PlacementLack,
   RemoveObjectRequest,
   RemoveObjectResponse,
+  RotatedService,
+  Rotation,
+  RotationResult,
   RowsMessage,
   ServiceStatus,
   SigningCa,
@@ -619,6 +622,7 @@ import type {
   RemoveStackResponse,
   ReportRolloutRequest,
   ReportRolloutResponse,
+  RestoredRevision,
   StackChange,
   StackContent,
   StackPlacement,
@@ -1151,10 +1155,14 @@ export interface MessageTypes {
   readonly RestorePlan: RestorePlan
   readonly RestoreRequest: RestoreRequest
   readonly RestoreResponse: RestoreResponse
+  readonly RestoredRevision: RestoredRevision
   readonly ReturnResultRequest: ReturnResultRequest
   readonly ReturnResultResponse: ReturnResultResponse
   readonly RootCa: RootCa
   readonly RootRotation: RootRotation
+  readonly RotatedService: RotatedService
+  readonly Rotation: Rotation
+  readonly RotationResult: RotationResult
   readonly RouteProbe: RouteProbe
   readonly RouteTimes: RouteTimes
   readonly RowsMessage: RowsMessage

@@ -563,6 +563,12 @@ export interface Secret {
   readonly earlierVersionOf: string
   /** a certificate that the managers order and renew */
   readonly certificate?: HttpCertificate
+  /** who stored this version with `secret update`; absent: it came another way */
+  readonly rotatedBy?: string
+  /** an earlier version that a rotation has replaced, maybe because it had leaked */
+  readonly isRotatedOut?: boolean
+  /** filled in when read: the stack of each, by the service's name */
+  readonly outdatedServices: Readonly<Record<string, string>>
 }
 
 /**
@@ -597,11 +603,15 @@ export interface HttpCertificate {
   readonly dnsChallenge?: string
 }
 
+/** The fields are those of Secret. */
 export interface Config {
   readonly id: string
   readonly meta?: Meta
   readonly spec?: ConfigSpec
   readonly earlierVersionOf: string
+  readonly rotatedBy?: string
+  readonly isRotatedOut?: boolean
+  readonly outdatedServices: Readonly<Record<string, string>>
 }
 
 /** A version of a secret or config that a stack's revision uses. */
@@ -673,6 +683,14 @@ export interface StackRevision {
   readonly cause?: RevisionCause
   /** absent: its outcome does not depend on its addresses */
   readonly addressCheck?: AddressCheck
+  /** who rolled back or rotated; for a deployment, see origin */
+  readonly person?: string
+  /** By "SERVICE KIND NAME": the id of a secret or config, where a service uses a version that a rotation has stored. */
+  readonly rotatedVersions: Readonly<Record<string, string>>
+  /** those that it is the first to use, as "secret key rotated by ada" */
+  readonly rotations: readonly string[]
+  /** it differs from the revision before in nothing else */
+  readonly isRotation?: boolean
 }
 
 /**

@@ -4270,6 +4270,47 @@ export const SCHEMA = {
         "deployer": {
          "type": "Deployer",
          "id": 30
+        },
+        "rotation": {
+         "type": "Rotation",
+         "id": 46
+        }
+       }
+      },
+      "Rotation": {
+       "fields": {
+        "person": {
+         "type": "string",
+         "id": 1
+        },
+        "restarts": {
+         "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "RotatedService": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "name": {
+         "type": "string",
+         "id": 2
+        },
+        "note": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "RotationResult": {
+       "fields": {
+        "services": {
+         "rule": "repeated",
+         "type": "RotatedService",
+         "id": 1
         }
        }
       },
@@ -4283,6 +4324,10 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 2
+        },
+        "rotation": {
+         "type": "RotationResult",
+         "id": 18
         }
        }
       },
@@ -9382,6 +9427,16 @@ export const SCHEMA = {
          "oneof": [
           "certificate"
          ]
+        },
+        "_rotatedBy": {
+         "oneof": [
+          "rotatedBy"
+         ]
+        },
+        "_isRotatedOut": {
+         "oneof": [
+          "isRotatedOut"
+         ]
         }
        },
        "fields": {
@@ -9407,6 +9462,25 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "rotatedBy": {
+         "type": "string",
+         "id": 76,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isRotatedOut": {
+         "type": "bool",
+         "id": 77,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "outdatedServices": {
+         "keyType": "string",
+         "type": "string",
+         "id": 78
         }
        }
       },
@@ -9537,6 +9611,18 @@ export const SCHEMA = {
        }
       },
       "Config": {
+       "oneofs": {
+        "_rotatedBy": {
+         "oneof": [
+          "rotatedBy"
+         ]
+        },
+        "_isRotatedOut": {
+         "oneof": [
+          "isRotatedOut"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -9553,6 +9639,25 @@ export const SCHEMA = {
         "earlierVersionOf": {
          "type": "string",
          "id": 4
+        },
+        "rotatedBy": {
+         "type": "string",
+         "id": 20,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isRotatedOut": {
+         "type": "bool",
+         "id": 21,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "outdatedServices": {
+         "keyType": "string",
+         "type": "string",
+         "id": 22
         }
        }
       },
@@ -9639,6 +9744,16 @@ export const SCHEMA = {
         "_cause": {
          "oneof": [
           "cause"
+         ]
+        },
+        "_person": {
+         "oneof": [
+          "person"
+         ]
+        },
+        "_isRotation": {
+         "oneof": [
+          "isRotation"
          ]
         }
        },
@@ -9763,6 +9878,30 @@ export const SCHEMA = {
         "addressCheck": {
          "type": "AddressCheck",
          "id": 24
+        },
+        "person": {
+         "type": "string",
+         "id": 40,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "rotatedVersions": {
+         "keyType": "string",
+         "type": "string",
+         "id": 41
+        },
+        "rotations": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 42
+        },
+        "isRotation": {
+         "type": "bool",
+         "id": 43,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -13499,6 +13638,16 @@ export const SCHEMA = {
          "oneof": [
           "watched"
          ]
+        },
+        "_keepsSecrets": {
+         "oneof": [
+          "keepsSecrets"
+         ]
+        },
+        "_person": {
+         "oneof": [
+          "person"
+         ]
         }
        },
        "fields": {
@@ -13558,6 +13707,20 @@ export const SCHEMA = {
         "deployer": {
          "type": "Deployer",
          "id": 30
+        },
+        "keepsSecrets": {
+         "type": "bool",
+         "id": 46,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "person": {
+         "type": "string",
+         "id": 47,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -13697,6 +13860,22 @@ export const SCHEMA = {
         "ports": {
          "type": "PortCheck",
          "id": 6
+        },
+        "target": {
+         "type": "RestoredRevision",
+         "id": 22
+        }
+       }
+      },
+      "RestoredRevision": {
+       "fields": {
+        "number": {
+         "type": "uint64",
+         "id": 1
+        },
+        "commit": {
+         "type": "StackCommit",
+         "id": 2
         }
        }
       },

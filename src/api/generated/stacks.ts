@@ -43,6 +43,10 @@ export interface ChangeStackRequest {
   /** the client follows the rollout, and reports on it */
   readonly watched?: boolean
   readonly deployer?: Deployer
+  /** a rollback leaves all secrets their present values */
+  readonly keepsSecrets?: boolean
+  /** who asks for a rollback */
+  readonly person?: string
 }
 
 export type StackAction = 'none' | 'create' | 'update' | 'remove'
@@ -99,6 +103,14 @@ export interface ChangeStackResponse {
   readonly newVolumes?: NewVolumes
   /** in a plan; absent: the leader is too old to say */
   readonly ports?: PortCheck
+  /** in the plan of a rollback; absent: the leader is too old to say */
+  readonly target?: RestoredRevision
+}
+
+/** commit: absent if it is not known. */
+export interface RestoredRevision {
+  readonly number: number
+  readonly commit?: StackCommit
 }
 
 export type RolloutState = 'watching' | 'succeeded' | 'left'

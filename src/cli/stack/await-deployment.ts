@@ -1,5 +1,5 @@
 import type { StackDeployRequest, StackPlan } from '../../api/engine/stack-json.ts'
-import { revisionCause } from '../../api/swarm/stack.ts'
+import { AFTER_FAILURE, revisionCause } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
@@ -70,8 +70,12 @@ async function awaitRollbackOutcome(
   if (watchedRevision === undefined) return { text: 'has failed, and the stack was removed.' }
   if (watchedRevision.Outcome === undefined ? deployment.isRestart : watchedRevision.Outcome.State === 'succeeded')
     return { text: 'is not rolled back, because it did not change the version of that service.' }
-  if (next?.RollbackTo !== undefined && revisionCause(next) === 'automatic-rollback')
+  if (next?.RollbackTo !== undefined && revisionCause(next) === 'automatic-rollback') {
+    // The message says more only if old values of secrets are in use afterwards.
+    if (next.Message !== `rollback to ${next.RollbackTo}${AFTER_FAILURE}`)
+      printError(context, `WARNING: ${next.Message}`)
     return awaitRollback(context, { stack, revision: next.Number }, next.RollbackTo, options)
+  }
   if (watchedRevision.RollbackNote !== undefined) return notRolledBack(watchedRevision.RollbackNote)
   // `Unconfirmed`: a client watched the rollout, which has not succeeded. `Unapproved`: it failed or was superseded.
   const lastGoodRevision = revisions.find(

@@ -4,6 +4,7 @@ import type {
   StackDeployRequest,
   StackPlan,
   StackRequest,
+  StackRollbackRequest,
 } from '../../api/engine/stack-json.ts'
 import { announceBackup, backUpStack, withRestoreHint } from '../../features/cluster-backups/cli/before-deployment.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
@@ -12,6 +13,7 @@ import { storedCredentials } from '../registry/pull-image.ts'
 import { checkServicePorts, confirmPorts } from '../swarm/confirm-ports.ts'
 import { awaitDeployment, type AwaitOptions } from './await-deployment.ts'
 import { withAddressCause } from './read-addresses.ts'
+import { readPerson } from './read-person.ts'
 import { CLIENT_HEADERS } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
 import { StartFailure } from './start-failure.ts'
@@ -99,19 +101,17 @@ export async function planRequest(
   return context.api().post(stackPath(name, 'plan'), body)
 }
 
-/** Rolls a stack back. @param revision the target; by default the latest earlier one that ran well */
 export async function rollbackStack(
   context: CliContext,
   name: string,
-  revision: number | undefined,
+  body: StackRollbackRequest,
   options: Pick<DeployOptions, 'wait' | 'quiet'>,
 ): Promise<void> {
-  const body = { Revision: revision }
   const before = options.wait ? await stackServices(context, name) : []
-  const request = { body, headers: CLIENT_HEADERS }
+  const request = { body, query: { person: await readPerson(context) }, headers: CLIENT_HEADERS }
   const deployed = (await context.api().json('POST', stackPath(name, 'rollback'), request)) as StackDeployed
   printChanges(context, deployed)
-  if (revision === undefined) await printRollbackTarget(context, deployed)
+  if (body.Revision === undefined) await printRollbackTarget(context, deployed)
   if (!options.wait) return
   const deployment = { stack: name, revision: deployed.Revision, services: serviceNames(deployed), before }
   await watchStack(context, name, deployment, options).catch(async (error: unknown) => {

@@ -1,5 +1,4 @@
 /** Finds changes that need confirmation: data loss, downgrades, unset variables, or another project's stack. */
-import { userInfo } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import type { StackChange, StackOrigin, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
@@ -14,14 +13,10 @@ import { hasRemoteCode } from '../../client/api-client.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
 import { isHostData } from '../../compose/project/host-data.ts'
-import { runProgram } from '../../system/run-program.ts'
 import { confirm, isInteractive } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { hasImageDrifted, imageIn, parseImage } from '../stack/pin-request.ts'
-
-const GIT_TIMEOUT_MS = 5_000
-/** The environment variables that name the user who started a GitHub Actions or GitLab job. */
-const ACTOR_VARIABLES = ['GITHUB_ACTOR', 'GITLAB_USER_LOGIN']
+import { askGit, readPerson } from '../stack/read-person.ts'
 
 type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
 
@@ -259,25 +254,19 @@ export type UsedVariables = ReadonlyMap<string, boolean | undefined>
  * checkout, or without git, only the last two are known.
  */
 export async function readOrigin(context: CliContext, folder: string, variables: UsedVariables): Promise<StackOrigin> {
-  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(GIT_TIMEOUT_MS)])
-  const git = async (...args: readonly string[]): Promise<string> => {
-    const options = { folder, environment: context.environment, signal }
-    const result = await runProgram(['git', '--no-optional-locks', ...args], options).catch(() => undefined)
-    return result?.status === 0 ? result.stdout.trim() : ''
-  }
-  const [remote, prefix, status, email] = await Promise.all([
+  const git = (...args: readonly string[]): Promise<string> => askGit(context, folder, ...args)
+  const [remote, prefix, status, person] = await Promise.all([
     git('config', 'remote.origin.url'),
     git('rev-parse', '--show-prefix'),
     git('status', '--porcelain=v2', '--branch', '--untracked-files=no'),
-    git('config', 'user.email'),
+    readPerson(context, folder),
   ])
-  const actor = ACTOR_VARIABLES.map(name => context.environment[name]).find(Boolean)
   return {
     Repository: repositoryOf(remote),
     Folder: prefix.replace(/\/$/, ''),
     Commit: /^# branch\.oid ([0-9a-f]+)$/m.exec(status)?.[1] ?? '',
     Modified: /^[^#]/m.test(status),
-    Person: actor ?? (email || loginName()),
+    Person: person,
     Variables: [...variables].flatMap(([name, hasValue]) => (hasValue === true ? name : [])).sort(),
   }
 }
@@ -289,15 +278,6 @@ export function repositoryOf(remote: string): string {
   if (!URL.canParse(address) || address.startsWith('file:')) return ''
   const { hostname, pathname } = new URL(address)
   return `${hostname}${pathname.replace(/(\.git)?\/*$/, '')}`.toLowerCase()
-}
-
-function loginName(): string {
-  try {
-    return userInfo().username
-  } catch {
-    // The user of a container often has no entry in /etc/passwd.
-    return ''
-  }
 }
 
 /** Reports a risk if the stack was last deployed from another repository or subfolder. */

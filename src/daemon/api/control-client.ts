@@ -154,12 +154,12 @@ export function createControlBackend(parts: ControlBackendParts, deployer?: Depl
       }),
     update: async (update, signal) =>
       write(signal, async (client, requestId) => {
-        const { object, warnings } = await client.unary(
+        const { object, warnings, rotation } = await client.unary(
           CONTROL_RPC.update,
           { ...updateRequest(update), requestId, ...sender },
           options(signal),
         )
-        return { object: objectOf(update.kind, object), warnings }
+        return { object: objectOf(update.kind, object), warnings, rotation }
       }),
     remove: async (kind, id, { force = false } = {}, signal) =>
       write(signal, async (client, requestId) => {

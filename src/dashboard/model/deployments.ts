@@ -1,4 +1,4 @@
-import { dashboardPersonOf } from '../../api/dashboard/access.ts'
+import { personOf, withRotations } from '../../api/engine/revision-text.ts'
 import type { Stack, StackChange } from '../../api/engine/stack-json.ts'
 import type { RolloutOutcome } from '../../api/engine/swarm-json.ts'
 import { nameInStack, revisionCause, STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
@@ -48,24 +48,20 @@ function deploymentOf(revision: Revision, all: readonly Revision[]): Deployment 
     reason: [cause, RollbackNote].filter(Boolean).join('; '),
     person: personOf(revision),
     commit: commitOf(revision, all),
-    message:
+    message: withRotations(
       revisionCause(revision) === 'outside-change'
         ? 'changed outside a deployment'
         : Message || (Commit?.Subject ?? ''),
+      revision,
+    ),
   }
-}
-
-/** Who made a revision. `Origin` is ignored for rollbacks and restores (which have a `Message`): they only copy it. */
-function personOf({ Client, Cause, Message, Origin }: Revision): string {
-  if (revisionCause({ Cause, Message }) === 'automatic-rollback') return ''
-  return dashboardPersonOf(Client) ?? (Message === '' ? (Origin?.Person ?? '') : '')
 }
 
 /** The commit to show. None for a manual change, which inherits the previous commit but may have undone it. */
 function commitOf(revision: Revision, all: readonly Revision[]): string {
   const { Commit, Origin, RollbackTo } = revision
   const restored = all.filter(each => each.Number === RollbackTo)
-  if ([revision, ...restored].map(revisionCause).includes('outside-change')) return ''
+  if ([revision, ...restored].some(each => revisionCause(each) === 'outside-change' && !each.IsRotation)) return ''
   if (Commit !== undefined) return shortId(Commit)
   return Origin?.Commit ? `${shortId({ ID: Origin.Commit })}${Origin.Modified ? ' (modified)' : ''}` : ''
 }

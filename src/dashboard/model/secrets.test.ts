@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Service } from '../../api/engine/swarm-json.ts'
-import { consumersOf, decodeData, encodeData, isManaged, withSecretVersion } from './secrets.ts'
+import { consumersOf, decodeData, encodeData, isManaged } from './secrets.ts'
 
-const KEY = { ID: 'new', Spec: { Name: 'key' } }
+const KEY = { ID: 'new', Spec: { Name: 'key' }, OutdatedServices: ['api'] }
 
 function service(Name: string, ...secrets: readonly (readonly [name: string, id: string])[]): Service {
   const Secrets = secrets.map(([SecretName, SecretID]) => ({ SecretName, SecretID }))
@@ -17,14 +17,6 @@ test('the services that mount a secret are found by its name, also those with an
     { id: 'web', name: 'web', isOutdated: false },
   ])
   assert.deepEqual(consumersOf('config', KEY, all), [])
-})
-
-test('a rotation changes each reference to the secret, and nothing else', () => {
-  const { Spec } = service('web', ['key', 'old'], ['other', 'x'], ['key', 'older'])
-  assert.deepEqual(
-    withSecretVersion(Spec ?? {}, KEY),
-    service('web', ['key', 'new'], ['other', 'x'], ['key', 'new']).Spec,
-  )
 })
 
 test("certificates and the backups' settings are Shoal's to change", () => {

@@ -1,6 +1,5 @@
-import type { Secret, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { Secret, Service } from '../../api/engine/swarm-json.ts'
 import { certificateSecretName } from '../../api/swarm/http/certificate-names.ts'
-import type { ServiceSummary } from './overview.ts'
 
 /**
  * Name prefixes of the secrets that Shoal manages, such as `shoal.backups`, `shoal.acme-account` and
@@ -12,27 +11,22 @@ const MANAGED_PREFIXES = ['shoal.', certificateSecretName('')]
 export interface Consumer {
   readonly id: string
   readonly name: string
-  /** The service mounts an older version than the current one. */
+  /** The service runs with an old value, or would start a task with one. */
   readonly isOutdated: boolean
 }
 
 /** The services that mount any version of a secret or config, sorted by name. */
 export function consumersOf(
   kind: 'secret' | 'config',
-  { ID, Spec }: Secret,
+  { Spec, OutdatedServices = [] }: Secret,
   all: readonly Service[],
 ): readonly Consumer[] {
   return all
     .flatMap(({ ID: id = '', Spec: spec }) => {
       const { Secrets, Configs } = spec?.TaskTemplate?.ContainerSpec ?? {}
-      const references =
-        kind === 'secret'
-          ? Secrets?.map(({ SecretName, SecretID }) => ({ name: SecretName, id: SecretID }))
-          : Configs?.map(({ ConfigName, ConfigID }) => ({ name: ConfigName, id: ConfigID }))
-      const matching = references?.filter(({ name }) => name === Spec?.Name) ?? []
-      return matching.length === 0
-        ? []
-        : { id, name: spec?.Name ?? id, isOutdated: matching.some(each => each.id !== ID) }
+      const names = kind === 'secret' ? Secrets?.map(each => each.SecretName) : Configs?.map(each => each.ConfigName)
+      const name = spec?.Name ?? id
+      return names?.includes(Spec?.Name) === true ? { id, name, isOutdated: OutdatedServices.includes(name) } : []
     })
     .sort((one, other) => one.name.localeCompare(other.name))
 }
@@ -40,21 +34,6 @@ export function consumersOf(
 /** Whether Shoal manages the secret. Replacing its value would break certificates or make backups unreadable. */
 export function isManaged({ Spec }: Secret): boolean {
   return MANAGED_PREFIXES.some(prefix => Spec?.Name?.startsWith(prefix))
-}
-
-/**
- * Whether an update would rerun the service: a job or scheduled service (`hasRuns`), or a completed migration. A
- * rotation skips these.
- */
-export function wouldRunAgain(summary: ServiceSummary | undefined): boolean {
-  return summary !== undefined && (summary.service.hasRuns === true || summary.completed > 0)
-}
-
-/** The spec with this version of the secret in place of any other. */
-export function withSecretVersion(spec: ServiceSpec, { ID, Spec }: Secret): ServiceSpec {
-  const container = spec.TaskTemplate?.ContainerSpec
-  const Secrets = container?.Secrets?.map(each => (each.SecretName === Spec?.Name ? { ...each, SecretID: ID } : each))
-  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { ...container, Secrets } } }
 }
 
 /** A text as the `Data` of a secret: UTF-8 in base64. */

@@ -70,7 +70,7 @@ export function Field({
   )
 }
 
-/** Some actions, such as a secret's rotation, are several requests, and a reload would leave them half done. */
+/** Some actions are several requests, and a reload would leave them half done. */
 function askBeforeLeaving(event: BeforeUnloadEvent): void {
   event.preventDefault()
 }

@@ -9,9 +9,11 @@ import { counted, sentence } from '../model/format.ts'
 export function Plan({ plan: { Changes, Warnings = [] } }: { readonly plan: StackPlan }): VNode {
   return (
     <>
-      {Changes.filter(({ Action }) => Action !== 'none').map(change => (
-        <PlannedChange change={change} />
-      ))}
+      {Changes.filter(({ Kind, Action, Problems }) => Action !== 'none' || (Kind !== 'service' && Problems)).map(
+        change => (
+          <PlannedChange change={change} />
+        ),
+      )}
       {Warnings.map(warning => (
         <p class="warning">{warning}</p>
       ))}
@@ -25,7 +27,7 @@ export function PlannedChange({ change }: { readonly change: StackChange }): VNo
   return (
     <div>
       <h3>
-        {Action} {Kind} {Name}{' '}
+        {Action === 'none' ? 'keep' : Action} {Kind} {Name}{' '}
         {Restarts > 0 && <span class="tag change">{`${verb} ${counted(Restarts, 'task')}`}</span>}
       </h3>
       {Action === 'update' && <Diff changes={changedValues(change)} />}

@@ -1,10 +1,8 @@
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
-import type { Session } from '../../api/dashboard/access.ts'
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
-import { encodeData, withSecretVersion, wouldRunAgain, type Consumer } from '../model/secrets.ts'
-import { counted } from '../model/format.ts'
+import { encodeData, type Consumer } from '../model/secrets.ts'
 import { useDashboard } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
 import { Button, type Children } from './components.tsx'
@@ -39,39 +37,33 @@ interface RotateProps extends ChangeProps {
   readonly consumers: readonly Consumer[]
 }
 
-/** Stores a new value, and updates the services, which would otherwise keep the version that they have. */
+/** Stores a new value, and has the managers restart its services, as `shoal secret update --restart` does. */
 export function RotateSecret({ secret, consumers, onChange }: RotateProps): VNode {
-  const { session, overview, showDialog, showNotice } = useDashboard()
+  const { session, showDialog, showNotice } = useDashboard()
   const { Name = '', Labels } = secret.Spec ?? {}
   const stack = Labels?.[STACK_LABEL]
-  const updated = consumers.filter(({ id }) => !wouldRunAgain(overview.services.get(id)))
   const rotate = async (Data: string): Promise<void> => {
-    await rotateSecret(session, { name: Name, Data, consumers: updated }).finally(onChange)
-    showNotice(
-      `rotated ${Name}${updated.length > 0 ? `, and began to update ${counted(updated.length, 'service')}` : ''}`,
-    )
+    const path = `/secrets/${encodeURIComponent(Name)}` as const
+    const { Spec, Version } = await request(session, 'GET', path)
+    const query = `version=${Version?.Index ?? 0}&rotate=1&restart=1`
+    const answer = await request(session, 'POST', `${path}/update?${query}`, { ...Spec, Data }).finally(onChange)
+    if (answer === undefined) throw new Error('The value is stored, but the leader is too old to restart its services.')
+    const effects = answer.Services.map(each => `${each.Name} ${each.Note || 'is being updated'}`)
+    showNotice([`rotated ${Name}`, ...effects].join('; '))
   }
-  const effectOn = (consumer: Consumer): string =>
-    updated.includes(consumer)
-      ? `replaces ${counted(overview.services.get(consumer.id)?.running ?? 0, 'task')} in a rolling update`
-      : 'is not run again, and gets the value with its next deployment'
   const dialog = (
     <ValueDialog title={`Rotate ${Name}?`} action="Rotate" onSubmit={rotate}>
       {consumers.length === 0 ? (
-        <p>No service mounts it.</p>
+        <p>No service uses it.</p>
       ) : (
-        <ul class="plain-list">
-          {consumers.map(consumer => (
-            <li>
-              {consumer.name}: {effectOn(consumer)}
-            </li>
-          ))}
-        </ul>
+        <p>
+          It is used by {consumers.map(({ name }) => name).join(', ')}. Running services get the value in rolling
+          updates. Migrations and jobs are not run again.
+        </p>
       )}
       {stack !== undefined && (
         <p class="warning">
-          Change the value in the files of {stack} too, or its next deployment brings the old one back. So does a
-          rollback.
+          Change the value in the files of {stack} too, or its next deployment brings the old one back.
         </p>
       )}
     </ValueDialog>
@@ -81,31 +73,6 @@ export function RotateSecret({ secret, consumers, onChange }: RotateProps): VNod
       Rotate…
     </Button>
   )
-}
-
-interface Rotation {
-  readonly name: string
-  readonly Data: string
-  readonly consumers: readonly Consumer[]
-}
-
-/** Can be repeated after a failure: the same value makes no new version, and updates no service twice. */
-async function rotateSecret(session: Session, { name, Data, consumers }: Rotation): Promise<void> {
-  const path = `/secrets/${encodeURIComponent(name)}` as const
-  const { Spec, Version } = await request(session, 'GET', path)
-  await request(session, 'POST', `${path}/update?version=${Version?.Index ?? 0}`, { ...Spec, Data })
-  const rotated = await request(session, 'GET', path)
-  for (const consumer of consumers)
-    await updateConsumer(session, consumer, rotated).catch((cause: Error) => {
-      throw new Error(`The value is stored, but ${consumer.name} was not updated: ${cause.message}`, { cause })
-    })
-}
-
-async function updateConsumer(session: Session, { id }: Consumer, secret: Secret): Promise<void> {
-  const { Spec, Version } = await request(session, 'GET', `/services/${id}`)
-  const wanted = withSecretVersion(Spec ?? {}, secret)
-  if (JSON.stringify(wanted) === JSON.stringify(Spec)) return
-  await request(session, 'POST', `/services/${id}/update?version=${Version?.Index ?? 0}`, wanted)
 }
 
 interface ValueDialogProps extends Children {

@@ -1,6 +1,8 @@
 /** The buttons that roll a stack back and remove it. Each shows its plan before it changes anything. */
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import type { Session } from '../../api/dashboard/access.ts'
+import { restoresSecrets, targetText } from '../../api/engine/revision-text.ts'
 import type { StackDeployed, StackPlan, StackRollbackRequest } from '../../api/engine/stack-json.ts'
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
@@ -33,23 +35,20 @@ export function RollBackStack({ stack, newest, revision, onChange }: RollBackPro
     body: StackRollbackRequest,
   ): Promise<T> =>
     request(session, 'POST', `${stackPath(stack, 'rollback')}${query}`, { Revision: revision, ...body }) as Promise<T>
-  const rollBack = async (PlanID: string): Promise<void> => {
+  const rollBack = async (body: StackRollbackRequest): Promise<void> => {
     await refuseWhileJobRuns(session, stack)
-    const { Revision } = await post<StackDeployed>('', { PlanID })
+    const { Revision } = await post<StackDeployed>('', body)
     showNotice(`rolling ${stack} back, as revision ${Revision}`)
     onChange()
   }
-  const target = revision === undefined ? 'the last revision that ran well' : `revision ${revision}`
   const review = async (): Promise<void> => {
     const plan = await post<StackPlan>('?plan=1', {})
+    const unnamed = revision === undefined ? 'the last revision that ran well' : `revision ${revision}`
+    const target = plan.Target === undefined ? unnamed : targetText(plan.Target)
     if (!plan.HasChanges) return showNotice(`a rollback to ${target} would change nothing`)
-    showDialog(
-      <Dialog title={`Roll back ${stack}?`} action="Roll back" onSubmit={async () => rollBack(plan.ID)}>
-        <p>It returns to {target}. The data in its volumes stays as it is.</p>
-        {newest.state === 'running' && <p class="warning">Revision {newest.number} is still rolling out.</p>}
-        <Plan plan={plan} />
-      </Dialog>,
-    )
+    const canKeep = plan.Target !== undefined && restoresSecrets(plan)
+    const keepingPlan = canKeep ? await post<StackPlan>('?plan=1', { KeepSecrets: true }) : undefined
+    showDialog(<RollbackDialog {...{ stack, newest, target, plan, keepingPlan, rollBack }} />)
   }
   const onClick = (): void => void review().catch((error: Error) => showNotice(error.message, true))
   return revision === undefined ? (
@@ -60,6 +59,40 @@ export function RollBackStack({ stack, newest, revision, onChange }: RollBackPro
     <Button label={`Return to this revision: ${revision}`} onClick={onClick}>
       Return to this…
     </Button>
+  )
+}
+
+interface RollbackDialogProps extends Pick<RollBackProps, 'stack' | 'newest'> {
+  readonly target: string
+  readonly plan: StackPlan
+  /** The plan that leaves all secrets their present values; absent if `plan` does so too. */
+  readonly keepingPlan: StackPlan | undefined
+  readonly rollBack: (body: StackRollbackRequest) => Promise<void>
+}
+
+function RollbackDialog({ stack, newest, target, plan, keepingPlan, rollBack }: RollbackDialogProps): VNode {
+  const [KeepSecrets, setKeepSecrets] = useState(false)
+  const chosen = (KeepSecrets && keepingPlan) || plan
+  return (
+    <Dialog
+      title={`Roll back ${stack}?`}
+      action="Roll back"
+      onSubmit={async () => rollBack({ PlanID: chosen.ID, KeepSecrets })}
+    >
+      <p>It returns to {target}. The data in its volumes stays as it is.</p>
+      {newest.state === 'running' && <p class="warning">Revision {newest.number} is still rolling out.</p>}
+      {keepingPlan && (
+        <label class="legend">
+          <input
+            type="checkbox"
+            checked={KeepSecrets}
+            onChange={event => setKeepSecrets(event.currentTarget.checked)}
+          />
+          Keep the present values of secrets
+        </label>
+      )}
+      <Plan plan={chosen} />
+    </Dialog>
   )
 }
 

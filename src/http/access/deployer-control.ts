@@ -1,5 +1,5 @@
 import { make } from '../../api/codec/codec.ts'
-import type { Node } from '../../api/generated/objects.ts'
+import type { Config, Node, Secret } from '../../api/generated/objects.ts'
 import type { Annotations } from '../../api/generated/specs.ts'
 import {
   checkInScope,
@@ -64,13 +64,19 @@ function visibilityOf(scope: StackScope): Visibility {
     isInScope(scope, stackOf(object.spec?.annotations)) ? object : undefined
   const ifInScopeOrShared = <T extends Labelled>(object: T): T | undefined =>
     overlaps(scope, scopeIn(object.spec?.annotations, SHARED_WITH)) ? object : ifInScope(object)
+  const withOwnServices = <T extends Secret | Config>(blob: T): T => ({
+    ...blob,
+    outdatedServices: Object.fromEntries(
+      Object.entries(blob.outdatedServices).filter(([, stack]) => isInScope(scope, stack || undefined)),
+    ),
+  })
   return {
     service: ifInScope,
     task: task => (isInScope(scope, stackOf(task.serviceAnnotations)) ? task : undefined),
     stack: stack => (isInScope(scope, stack.id) ? stack : undefined),
     network: ifInScopeOrShared,
-    secret: ifInScopeOrShared,
-    config: ifInScopeOrShared,
+    secret: secret => ifInScopeOrShared(withOwnServices(secret)),
+    config: config => ifInScopeOrShared(withOwnServices(config)),
     node: minimalNode,
   }
 }

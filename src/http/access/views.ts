@@ -52,7 +52,7 @@ export const TASK = keep(`${META} Name ServiceID Slot NodeID Status DesiredState
   Spec: TASK_SPEC,
 })
 export const NODE = keep(`${META} Spec Description Status ManagerStatus`)
-export const SECRET_OR_CONFIG = keep(META, { Spec: keep('Name', { Labels }) })
+export const SECRET_OR_CONFIG = keep(`${META} OutdatedServices`, { Spec: keep('Name', { Labels }) })
 export const NETWORK = keep('Name Id Created Scope Driver EnableIPv4 EnableIPv6 Internal Attachable Ingress', {
   Labels,
   IPAM: keep('Driver Config'),
@@ -77,7 +77,7 @@ export const INFO = keep(
 
 export const STACK = keep('Name Services Revision UpdatedAt RunningTasks DesiredTasks', {
   Revisions: each(
-    keep('Number CreatedAt Client Message RollbackTo Unconfirmed Unapproved', {
+    keep('Number CreatedAt Client Message RollbackTo Unconfirmed Unapproved Person Rotations IsRotation', {
       Commit: keep('ID Subject'),
       Origin: keep('Commit Modified Person'),
       Outcome: keep('State StartedAt EndedAt Reason Service TaskID'),

@@ -11,10 +11,11 @@ import { annotationsFromJson, annotationsToJson, driverFromJson, driverToJson, m
 import { base64Text, bytesOf } from './json-value.ts'
 
 /** Always without the data: secrets are write-only. */
-export function secretToJson({ id, meta, spec }: Secret): SecretJson {
+export function secretToJson({ id, meta, spec, outdatedServices }: Secret): SecretJson {
   return {
     ID: id,
     ...metaToJson(meta),
+    ...outdatedToJson(outdatedServices),
     Spec: {
       ...annotationsToJson(spec?.annotations),
       Driver: driverToJson(spec?.driver),
@@ -32,10 +33,11 @@ export function secretSpecFromJson(json: SecretSpecJson): SecretSpec {
   })
 }
 
-export function configToJson({ id, meta, spec }: Config): ConfigJson {
+export function configToJson({ id, meta, spec, outdatedServices }: Config): ConfigJson {
   return {
     ID: id,
     ...metaToJson(meta),
+    ...outdatedToJson(outdatedServices),
     Spec: {
       ...annotationsToJson(spec?.annotations),
       Data: base64Text(spec?.data ?? new Uint8Array()),
@@ -50,4 +52,9 @@ export function configSpecFromJson(json: ConfigSpecJson): ConfigSpec {
     data: bytesOf(json.Data, 'Data'),
     templating: driverFromJson(json.Templating),
   })
+}
+
+function outdatedToJson(services: Secret['outdatedServices']): Pick<SecretJson, 'OutdatedServices'> {
+  const names = Object.keys(services).sort()
+  return names.length === 0 ? {} : { OutdatedServices: names }
 }

@@ -99,7 +99,7 @@ function withAuth(spec: ServiceSpec, registryAuth: string): ServiceSpec {
 }
 
 export function planToJson(name: string, plan: ChangeStackResponse): StackPlan {
-  const { planId, revision, changes, watched, newVolumes } = plan
+  const { planId, revision, changes, watched, newVolumes, target } = plan
   const ports = portCheckToJson(plan.ports ?? { conflicts: [], unchecked: [] })
   const volumes = newVolumes?.volumes.map(({ name: Name, nodeId, hostname, exists }) => ({
     Name,
@@ -115,6 +115,7 @@ export function planToJson(name: string, plan: ChangeStackResponse): StackPlan {
     ...(ports.Conflicts.length + ports.Unchecked.length > 0 && { Ports: ports }),
     ...(volumes !== undefined && { NewVolumes: volumes }),
     ...(watched === true && { Watched: true }),
+    ...(target && { Target: { Revision: target.number, Commit: target.commit && commitToJson(target.commit) } }),
   }
 }
 
@@ -229,6 +230,9 @@ function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][num
     RollbackNote: revision.rollbackNote,
     Cause: revision.cause,
     RollbackTo: revision.rollbackTo,
+    ...(revision.person && { Person: revision.person }),
+    ...(revision.rotations.length > 0 && { Rotations: revision.rotations }),
+    ...(revision.isRotation && { IsRotation: true }),
     ...(unconfirmed === true && { Unconfirmed: true }),
     ...(unapproved === true && { Unapproved: true }),
   }

@@ -7,6 +7,7 @@ import { CONFIG_SPEC } from '../json/swarm-shapes.ts'
 import { empty, json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend } from './control-backend.ts'
+import { rotationOf, rotationReply } from './rotation.ts'
 
 export type ConfigsBackend = Pick<ControlBackend, 'get' | 'list' | 'create' | 'update' | 'remove'>
 
@@ -29,8 +30,8 @@ export function configRoutes(backend: ConfigsBackend): readonly Route[] {
       const version = objectVersion(query.text('version'), 'config')
       const spec = configSpecFromJson(await request.json<ConfigSpec>(CONFIG_SPEC))
       const { id } = await lookup(backend.get('config', params.id ?? '', signal))
-      await control(backend.update({ kind: 'config', id, version, spec }, signal))
-      return empty(200)
+      const call = { kind: 'config', id, version, spec, rotation: rotationOf(request) } as const
+      return rotationReply((await control(backend.update(call, signal))).rotation)
     }),
     route('DELETE', '/configs/{id}', async ({ params, signal }) => {
       await changeOf(backend.remove('config', params.id ?? '', {}, signal))

@@ -3,6 +3,8 @@ import type {
   ExplainPlacementResponse,
   ForecastNodesRequest,
   ForecastNodesResponse,
+  Rotation,
+  RotationResult,
   ServiceStatus,
   SigningCa,
   StoreEvent,
@@ -65,6 +67,8 @@ export type CreatableKind = Exclude<keyof ControlSpecs, 'node' | 'cluster'>
 export interface Written<T> {
   readonly object: T
   readonly warnings: readonly string[]
+  /** Absent if the update was no rotation, or the leader is too old for one. */
+  readonly rotation?: RotationResult | undefined
 }
 
 export interface UpdateCall<K extends keyof ControlSpecs> {
@@ -82,6 +86,8 @@ export interface UpdateCall<K extends keyof ControlSpecs> {
   readonly rotateWorkerToken?: boolean
   readonly rotateManagerToken?: boolean
   readonly rotateUnlockKey?: boolean
+  /** For a secret or config. */
+  readonly rotation?: Rotation | undefined
   /** The new root of the cluster. */
   readonly signingCa?: SigningCa | undefined
 }

@@ -7,6 +7,7 @@ import { SECRET_SPEC } from '../json/swarm-shapes.ts'
 import { empty, json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend } from './control-backend.ts'
+import { rotationOf, rotationReply } from './rotation.ts'
 
 export type SecretsBackend = Pick<ControlBackend, 'get' | 'list' | 'create' | 'update' | 'remove'>
 
@@ -29,8 +30,8 @@ export function secretRoutes(backend: SecretsBackend): readonly Route[] {
       const version = objectVersion(query.text('version'), 'secret')
       const spec = secretSpecFromJson(await request.json<SecretSpec>(SECRET_SPEC))
       const { id } = await lookup(backend.get('secret', params.id ?? '', signal))
-      await control(backend.update({ kind: 'secret', id, version, spec }, signal))
-      return empty(200)
+      const call = { kind: 'secret', id, version, spec, rotation: rotationOf(request) } as const
+      return rotationReply((await control(backend.update(call, signal))).rotation)
     }),
     route('DELETE', '/secrets/{id}', async ({ params, signal }) => {
       await changeOf(backend.remove('secret', params.id ?? '', {}, signal))

@@ -32,6 +32,7 @@ import { route, type Route } from '../server/route.ts'
 import type { ControlBackend, StackCall } from './control-backend.ts'
 import { checkServiceNetworks, type NetworkSources } from './find-network.ts'
 import type { NetworksBackend } from './networks.ts'
+import { personOf } from './rotation.ts'
 
 export type StacksBackend = Pick<
   ControlBackend,
@@ -192,10 +193,15 @@ function failurePolicyOf(word: string): FailurePolicy {
 
 async function rollbackCall(request: ApiRequest): Promise<StackCall> {
   const body = await request.optionalJson<StackRollbackRequest>(STACK_ROLLBACK)
-  const { Revision = 0, PlanID = '', AfterFailure = false } = body ?? {}
+  const { Revision = 0, PlanID = '', AfterFailure = false, KeepSecrets = false } = body ?? {}
   const name = request.params.name ?? ''
   const call = { name, revision: Revision, prune: true, planId: PlanID, client: clientOf(request) }
-  return AfterFailure ? { ...call, afterFailure: true } : call
+  return {
+    ...call,
+    person: personOf(request),
+    ...(AfterFailure && { afterFailure: true }),
+    ...(KeepSecrets && { keepsSecrets: true }),
+  }
 }
 
 /** A browser's User-Agent tells nothing, so a revision from the dashboard names the signed-in person instead. */
@@ -269,4 +275,9 @@ const STACK_ROLLOUT = object({ Revision: 'integer', State: 'string' })
 
 const STACK_FILE = object({ File: 'string', Prune: 'boolean', PlanID: 'string', OnFailure: 'string' })
 
-const STACK_ROLLBACK = object({ Revision: 'integer', PlanID: 'string', AfterFailure: 'boolean' })
+const STACK_ROLLBACK = object({
+  Revision: 'integer',
+  PlanID: 'string',
+  AfterFailure: 'boolean',
+  KeepSecrets: 'boolean',
+})

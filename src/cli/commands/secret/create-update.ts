@@ -5,9 +5,11 @@ import { certificateDates } from '../../../platform/certificates/certificate-dat
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command, type Command } from '../../command/command.ts'
 import { pairs } from '../../command/flag-lists.ts'
-import { text } from '../../command/flag.ts'
+import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { openFile } from '../../files.ts'
+import { readPerson } from '../../stack/read-person.ts'
+import { reportRotation } from './report-rotation.ts'
 
 /** Larger than the managers' size limit, so that oversized data gets their error, which states the limit. */
 const READ_BYTES_MAX = 2 * 1024 ** 2
@@ -92,23 +94,32 @@ export function certificateWarning(data: string, nowMs: number): string | undefi
 export const SECRET_UPDATE = updateCommand('secret')
 export const CONFIG_UPDATE = updateCommand('config')
 
-/** Defines the command that replaces the data of a secret or config. Running containers keep the old data. */
+/** Defines the command that replaces the data of a secret or config. */
 function updateCommand(kind: 'secret' | 'config'): Command {
   return command({
-    usage: `${kind.toUpperCase()} FILE|-`,
-    examples: [`shoal ${kind} update web_settings ./settings.json`],
+    usage: `[OPTIONS] ${kind.toUpperCase()} FILE|-`,
+    examples: [`shoal ${kind} update --restart web_settings ./settings.json`],
     words: [2, 2],
-    flags: {},
-    run: async (context, { words: [name = '', file = ''] }) => {
+    flags: {
+      restart: toggle('Give its services the new data in rolling updates, and wait; jobs are not run again'),
+      quiet: toggle('Do not show progress', { short: 'q' }),
+    },
+    run: async (context, { words: [name = '', file = ''], flags }) => {
       const Data = await readData(context, file)
       const api = context.api()
       const { ID, Version, Spec } = await api.get(`/${kind}s/${encodeURIComponent(name)}`)
-      await api.json('POST', `/${kind}s/${ID}/update`, {
-        query: { version: Version?.Index ?? 0 },
+      const answer = await api.json('POST', `/${kind}s/${ID}/update`, {
+        query: {
+          version: Version?.Index ?? 0,
+          rotate: true,
+          restart: flags.restart,
+          person: await readPerson(context),
+        },
         body: { ...Spec, Data },
       })
       if (kind === 'secret') warnOfCertificate(context, Data)
       print(context, name)
+      await reportRotation(context, { kind, spec: Spec ?? {}, answer }, flags)
     },
   })
 }

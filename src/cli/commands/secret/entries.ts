@@ -24,7 +24,7 @@ export const SECRET_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['secret update'],
-    summary: 'Give a secret new data; containers get it when their service is updated',
+    summary: 'Give a secret new data; services get it with their next update or restart',
     load: async () => (await import('./create-update.ts')).SECRET_UPDATE,
   },
   {
@@ -49,7 +49,7 @@ export const SECRET_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['config update'],
-    summary: 'Give a config new data; containers get it when their service is updated',
+    summary: 'Give a config new data; services get it with their next update or restart',
     load: async () => (await import('./create-update.ts')).CONFIG_UPDATE,
   },
 ]

@@ -1,5 +1,6 @@
 import { printableLine } from '../../../base/text/printable.ts'
 import { shortId } from '../../../features/follow/model/json.ts'
+import { personOf, withRotations } from '../../../api/engine/revision-text.ts'
 import type { StackOrigin } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
@@ -17,26 +18,27 @@ export const STACK_HISTORY = command({
     await requireStackApi(context)
     const revisions = await context.api().get(stackPath(words[0] ?? '', 'revisions'))
     const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
-    const hasPeople = revisions.some(({ Origin }) => Origin?.Person)
+    const hasPeople = revisions.some(personOf)
     // Without an `Outcome`, two flags give the state. `Unapproved`: the revision failed or was superseded.
     // `Unconfirmed`: a client watched its rollout, which has not succeeded.
-    const rows = revisions.map(
-      ({ Number: number, CreatedAt, Client, Message, Services, Commit, Origin, Outcome, Unapproved, Unconfirmed }) => ({
-        Revision: String(number),
+    const rows = revisions.map(revision => {
+      const { CreatedAt, Client, Message, Services, Commit, Origin, Outcome, Unapproved, Unconfirmed } = revision
+      return {
+        Revision: String(revision.Number),
         CreatedSince: `${humanDuration(context.clock.nowMs() - Date.parse(CreatedAt))} ago`,
         CreatedAt,
         Client,
         Services: String(Services.length),
         State: Outcome?.State ?? (Unapproved ? 'failed' : Unconfirmed ? 'unknown' : 'succeeded'),
         Reason: printableLine([Outcome?.Service, Outcome?.Reason].filter(Boolean).join(': ')),
-        Message: Message || (Commit?.Subject ?? ''),
+        Message: withRotations(Message || (Commit?.Subject ?? ''), revision),
         ...(hasCommits && {
           Commit: Commit === undefined ? commitOf(Origin) : shortId(Commit),
           CommitID: Commit?.ID ?? Origin?.Commit ?? '',
         }),
-        ...(hasPeople && { Person: Origin?.Person ?? '', Repository: Origin?.Repository ?? '' }),
-      }),
-    )
+        ...(hasPeople && { Person: personOf(revision), Repository: Origin?.Repository ?? '' }),
+      }
+    })
     const columns = [
       ['REVISION', 'Revision'],
       ['CREATED', 'CreatedSince'],

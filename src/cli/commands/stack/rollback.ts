@@ -1,4 +1,8 @@
+import { restoresSecrets, targetText } from '../../../api/engine/revision-text.ts'
 import type { StackPlan } from '../../../api/engine/stack-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { printableLine } from '../../../base/text/printable.ts'
+import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { rollbackStack } from '../../stack/deploy-to-shoal.ts'
@@ -16,6 +20,9 @@ export const STACK_ROLLBACK = command({
     ...DETACH_FLAG,
     ...TAKE_PORTS_FLAG,
     'dry-run': toggle('Only show what would change (exit status 2 if there are changes)'),
+    'keep-secrets': toggle(
+      'Leave all secrets their present values; rotated ones stay anyway, unless you name a revision',
+    ),
     quiet: toggle('Do not show progress', { short: 'q' }),
   },
   run: async (context, input) => {
@@ -23,13 +30,24 @@ export const STACK_ROLLBACK = command({
     const [name = ''] = words
     const revision = revisionNumber(words[1])
     await requireStackApi(context)
-    const body = revision === undefined ? {} : { Revision: revision }
-    const readPlan = async (): Promise<StackPlan> =>
-      (await context.api().post(stackPath(name, 'rollback'), body, { plan: true })) as StackPlan
+    const body = { Revision: revision, ...(flags['keep-secrets'] && { KeepSecrets: true }) }
     printKeptFolders(context, await stackServices(context, name))
-    if (flags['dry-run']) return showPlan(context, await readPlan(), undefined)
-    await awaitJobs(context, name)
-    await confirmPorts(context, (await readPlan()).Ports, flags.yes)
-    await rollbackStack(context, name, revision, { wait: shouldWait(context, input), quiet: flags.quiet })
+    if (!flags['dry-run']) await awaitJobs(context, name)
+    const plan = (await context.api().post(stackPath(name, 'rollback'), body, { plan: true })) as StackPlan
+    if (flags['keep-secrets'] && plan.Target === undefined)
+      throw new ShoalError(
+        'not-implemented',
+        'managers-outdated',
+        '--keep-secrets needs Shoal 0.5.0 or later on the managers',
+      )
+    if (plan.Target !== undefined)
+      printError(context, printableLine(`The stack ${name} returns to ${targetText(plan.Target)}`))
+    if (flags['dry-run']) {
+      showPlan(context, plan, undefined)
+      if (restoresSecrets(plan)) printError(context, 'To keep the present values of secrets, add --keep-secrets')
+      return
+    }
+    await confirmPorts(context, plan.Ports, flags.yes)
+    await rollbackStack(context, name, body, { wait: shouldWait(context, input), quiet: flags.quiet })
   },
 })

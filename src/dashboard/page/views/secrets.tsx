@@ -24,7 +24,6 @@ export function SecretsView(): VNode {
       {isAdmin && <CreateSecret onChange={onChange} />}
     </Heading>
   )
-  // Wait for the list of services too, because a rotation must update every service that mounts the secret.
   const { value: all } = services
   if (secrets.value === undefined || configs.value === undefined || all === undefined)
     return (
@@ -115,8 +114,8 @@ function Usage({ consumers, changedAt }: UsageProps): VNode {
           <div>
             <a href={linkTo('service', name)}>{name}</a>{' '}
             {isOutdated && (
-              <span class="tag warning" title="Rotate again, or deploy the service, to give it the stored value">
-                earlier version
+              <span class="tag warning" title="Restart the service to give it the new value">
+                old value
               </span>
             )}
           </div>

@@ -1,3 +1,4 @@
+import { withNewestValues } from '../../../../manager/control/blob-values.ts'
 import { findObject } from '../../../../manager/store/find-object.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
@@ -176,7 +177,7 @@ function firstSlotOf(service: Service): number {
  * @param nodeId pins the task to this node; empty for any node that suits the service
  */
 function oneOffSpec(view: StoreView, service: Service, request: CreateOneOffRequest, nodeId: string): TaskSpec {
-  const spec = service.spec?.task ?? make('TaskSpec', {})
+  const spec = (service.spec && withNewestValues(view, service.spec).task) ?? make('TaskSpec', {})
   const { resources, placement = make('Placement', {}) } = spec
   const constraints = placement.constraints.filter(text => {
     const constraint = readConstraint(text)

@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { dispose } from '../../../support/dispose.ts'
+import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
 import { Lab, type Output } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
 
@@ -95,6 +96,76 @@ test("earlier versions of a secret stay while a stack's revision has them, and g
   assert.match((await lab.docker(1, 'secret', 'inspect', id)).stderr, /not found/)
   assert.equal(await lab.ok(1, 'secret', 'ls', '-q'), '')
   assert.equal(await lab.ok(1, 'config', 'ls', '-q'), '')
+})
+
+test('a rotated secret reaches its services from an empty folder, and outlasts up and a rollback', async () => {
+  const [site, empty] = [new LabProject(lab, 'site'), new LabProject(lab, 'empty')]
+  const release = async (VERSION: string): Promise<string> => {
+    const command = ['sh', '-c', '! grep bad /run/secrets/pay && exec sleep 900']
+    const deploy = { replicas: 2, update_config: { monitor: '1s', failure_action: 'rollback' } }
+    const depends_on = { migrate: { condition: 'service_completed_successfully' } }
+    const web = {
+      ...SLEEPER,
+      command,
+      deploy,
+      depends_on,
+      restart: 'always',
+      secrets: ['pay'],
+      environment: { VERSION },
+    }
+    const migrate = { ...SLEEPER, command: 'true', secrets: ['pay'] }
+    site.save({ services: { web, migrate }, secrets: { pay: { external: true } } })
+    return site.run('up')
+  }
+  const rotate = async (value: string, flags: string, status = 0): Promise<string> => {
+    empty.save(value, '../value')
+    return empty.run(`secret update ${flags} pay ../value`, status, { GITHUB_ACTOR: 'ada' })
+  }
+  const inWeb = (): Promise<string> => site.run(`compose exec -T web sh -c 'echo $VERSION $(cat /run/secrets/pay)'`)
+  empty.save('one', '../value')
+  await empty.run('secret create pay ../value')
+  await release('1')
+  await release('2')
+  const migrations = await site.run('service ps -q site_migrate')
+
+  assert.match(await rotate('two', ''), /site_web still has the old value[^]*--restart/)
+  assert.match(await empty.run('secret ls'), /OLD VALUE IN\n.*pay.*site_web$/)
+  assert.match(await site.run('compose run --rm -T --no-deps web cat /run/secrets/pay'), /two$/)
+  await lab.ok(1, 'service', 'update', '--force', '--quiet', 'site_web')
+  assert.equal(await inWeb(), '2 two')
+
+  const said = await rotate('three', '--restart')
+  assert.match(said, /site_migrate is not run again[^]*site_web: 2 of 2 running tasks with the new value/)
+  assert.doesNotMatch(await empty.run('secret ls'), /OLD VALUE/)
+  assert.match(await release('2'), /is up to date/)
+  assert.match(
+    await empty.run('stack rollback --detach=false site', 0, { GITHUB_ACTOR: 'bob' }),
+    /returns to revision 1/,
+  )
+  assert.equal(await inWeb(), '1 three')
+  assert.match(
+    await empty.run('stack history site'),
+    /bob +succeeded +rollback to 1\n.*ada +succeeded +secret pay rotated by ada/,
+  )
+
+  assert.match(await rotate('bad', '--restart', 1), /is stored, but has not reached site_web/)
+  assert.equal(await site.run('service ps -q site_migrate'), migrations)
+  await empty.run('stack rm site')
+})
+
+test('a rollback to a named revision says that it brings back a secret, and can keep the new value', async () => {
+  const shop = new LabProject(lab, 'shop')
+  assert.equal((await deploy('shoal', { key: 'one', conf: 'first' })).status, 0)
+  assert.equal((await deploy('shoal', { conf: 'second' })).status, 0)
+  shop.save('two', 'value')
+  assert.match(await shop.run('secret update --restart shop_key value'), /its next deployment stores their value again/)
+  assert.match(
+    await shop.run('stack rollback --dry-run shop 1', 2),
+    /brings back the value that .* has replaced[^]*--keep-secrets/,
+  )
+  await shop.run('stack rollback --detach=false --keep-secrets shop 1')
+  assert.equal(await found(), 'twofirst')
+  await lab.ok(1, 'stack', 'rm', 'shop')
 })
 
 test('a swarm with --immutable-secrets refuses changed secrets as Docker does', async () => {

@@ -220,7 +220,10 @@ test('an admin rolls the stack back after its plan, and the history names her', 
   await admin.sees(/shop\s*down/, 'h1')
   await assertSound(admin, 'stack-broken')
   await admin.press('Roll back…')
-  const plan = await admin.sees(/Roll back shop\?[^]*update service shop_web[^]*\+ Env\.DATABASE: db/, 'dialog')
+  const plan = await admin.sees(
+    /Roll back shop\?\s+It returns to revision \d[^]*update service shop_web[^]*\+ Env\.DATABASE: db/,
+    'dialog',
+  )
   assert.ok(plan.includes(`− Env.DATABASE: ${MARKUP}`), plan)
   await assertSound(admin, 'stack-rollback')
   await admin.press('Roll back')
@@ -259,11 +262,11 @@ test('a secret is created, and a rotation reaches the running service but repeat
   await admin.press('Create')
   await admin.sees(/mail-password\s+no service/)
   await admin.press('Rotate shop_api-key…')
-  await admin.sees(/shop_migrate: is not run again[^]*shop_web: replaces 1 task/, 'dialog')
+  await admin.sees(/used by shop_migrate, shop_web\. [^]*Migrations and jobs are not run again/, 'dialog')
   await admin.fill('Value', ' sécond\n')
   await assertSound(admin, 'secret-rotation')
   await admin.press('Rotate')
-  await admin.sees(/shop_migrate\s*earlier version\s+shop_web\s+\d+ s ago[^]*Rotated shop_api-key/)
+  await admin.sees(/Rotated shop_api-key; shop_migrate is not run again.*; shop_web is being updated/)
   await assertSound(admin, 'secrets')
   await eventually(
     'the new value',

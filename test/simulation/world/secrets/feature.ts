@@ -15,12 +15,17 @@ export const SECRETS: WorldFeature = {
     ...(dice.chance(0.3) && { config: true }),
   }),
   actions: [
-    action<{ readonly secret: string; readonly data: string }>({
+    action<{ readonly secret: string; readonly data: string; readonly restarts?: boolean }>({
       kind: 'secret update',
       weight: 1.5,
-      draw: draft => ({ secret: `${draft.anyStack()?.name}_secret`, data: `data${draft.next()}` }),
-      tell: ({ secret, data }) => `echo ${data} | shoal secret update ${secret} -`,
-      run: (world, { secret, data }) => updateSecret(world, secret, data),
+      draw: draft => ({
+        secret: `${draft.anyStack()?.name}_secret`,
+        data: `data${draft.next()}`,
+        restarts: draft.dice.chance(0.5),
+      }),
+      tell: ({ secret, data, restarts }) =>
+        `echo ${data} | shoal secret update${restarts ? ' --restart' : ''} ${secret} -`,
+      run: (world, { secret, data, restarts }) => updateSecret(world, secret, data, restarts),
     }),
     action<{ readonly kind: 'secret' | 'config' | 'network'; readonly stack: string }>({
       kind: 'secret, config or network rm',

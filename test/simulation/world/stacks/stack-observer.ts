@@ -1,10 +1,10 @@
-import { blobNameOf } from '../../../../manager/store/blob-versions.ts'
+import { blobIdsOf, blobNameOf } from '../../../../manager/store/blob-versions.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import type { ChangeStackResponse } from '../../../../src/api/generated/stacks.ts'
 import { isRefusal } from '../commands.ts'
-import { isExcused } from '../excuses.ts'
+import { isAsPromised, isExcused } from '../excuses.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf } from '../services.ts'
 import type { ServiceFile, StackFile } from '../stack-file.ts'
@@ -18,6 +18,8 @@ export class StackObserver implements Observer {
   readonly #knownImages = new Set<string>()
   /** The images that each service has had, and the data of secrets and configs that it has had with each. */
   readonly #parts = new Set<string>()
+  /** The names of the secrets that have been rotated. */
+  readonly #rotated = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -49,16 +51,34 @@ export class StackObserver implements Observer {
 
   onCommit({ before, view, changes }: Commit): void {
     for (const deployment of this.#deployments) deployment.isApplied ||= hasApplied(view, deployment.file)
+    for (const { kind, object } of changes)
+      if (kind === 'secret' && object.rotatedBy !== undefined) this.#rotated.add(blobNameOf(object))
     for (const { kind, action, object } of changes) {
       if (kind !== 'service' || action === 'remove') continue
       const parts = partsOf(view, object)
       const isRestored = object.restoredSpecVersion !== before.get('service', object.id)?.restoredSpecVersion
-      const unknown = parts.find(part => !this.#parts.has(part))
+      const isKept = (part: string): boolean =>
+        isAsPromised('DeploysWhole', {
+          'A rotated value that has run well stays': [...this.#rotated].some(name => part.includes(` and ${name}=`)),
+        })
+      const unknown = parts.find(part => !this.#parts.has(part) && !isKept(part))
+      if (isRestored) this.#checkRotations(before, view, object)
       if (isRestored && unknown !== undefined)
         this.#world.violate('DeploysWhole', `the rollback of a stack has brought ${unknown}, which it never ran`)
       this.#knownImages.add(imageOf(object.spec))
       for (const part of parts) this.#parts.add(part)
     }
+  }
+
+  /** An automatic rollback gives a service a rotated-out value only if it has not run well with another since. */
+  #checkRotations(before: StoreView, view: StoreView, service: Service): void {
+    const old = before.get('service', service.id)
+    const cause = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)?.cause
+    if (old === undefined || cause !== 'automatic-rollback') return
+    const had = [old.spec, old.lastGood?.spec].flatMap(spec => blobIdsOf(spec?.task, 'secret'))
+    for (const id of blobIdsOf(service.spec?.task, 'secret'))
+      if (before.get('secret', id)?.isRotatedOut === true && !had.includes(id))
+        this.#world.violate('DeploysWhole', `an automatic rollback has given ${nameOf(service)} a rotated-out value`)
   }
 
   async cleanUp(): Promise<void> {
