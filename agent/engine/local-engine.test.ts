@@ -204,7 +204,7 @@ test('a kill in a running container is seen with its cause, once, and does not e
   const { result } = await engine.containers.wait('c0', 'not-running')
   monitor.exit(1, { oomKills: 2, atMs: world.clock.nowMs() })
   await result
-  assert.deepEqual([causes.length, engine.containers.fatalKill?.('c0')], [2, undefined])
+  assert.deepEqual([causes.length, engine.containers.fatalKill('c0')], [2, undefined])
   assert.equal((await engine.containers.inspect('c0')).State?.OOMKilled, true)
   await engine.containers.start('c0')
   assert.equal((await engine.containers.inspect('c0')).State?.OOMKilled, false)
@@ -218,7 +218,7 @@ test('a container that was killed while no engine ran has the cause that its cgr
     await world.engine[Symbol.asyncDispose]()
     monitor.exit(137, { oomKills: 1, atMs: world.clock.nowMs() })
     await world.clock.advance(60_000)
-    assert.equal((await world.reopen()).containers.fatalKill?.('c0')?.cause, cause)
+    assert.equal((await world.reopen()).containers.fatalKill('c0')?.cause, cause)
   }
 })
 

@@ -407,7 +407,7 @@ test('kills for memory that are minutes apart are a trouble, until they end or t
   assert.deepEqual(await after(2 * MINUTE_MS), [])
   kill({ cause: 'limit' })
   assert.equal((await after(MINUTE_MS)).length, 1)
-  assert.match(world.state.list.troubles[0]?.remedy ?? '', /^Raise the limit.*"shoal service why web"/)
+  assert.match(world.state.list.troubles[0].remedy, /^Raise the limit.*"shoal service why web"/)
   const updateStatus = { state: 'completed', startedAtMs: world.clock.nowMs() } as const
   await world.put({ service: { ...service('web').service, updateStatus } })
   assert.deepEqual(await after(MINUTE_MS), [])
