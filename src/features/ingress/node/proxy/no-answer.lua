@@ -1,6 +1,8 @@
 -- HAProxy passes a task's hang-up on to the client, over HTTP/2 as "not processed", and clients then send the request
 -- again. Rules for responses cannot reply, so this does.
 core.register_action('no_answer', { 'tcp-res' }, function(txn, timeout_ms)
+  -- An empty channel that takes no more data is closed: the client has left, which is no error of the task.
+  if not txn.req:may_recv() and txn.req:input() + txn.req:output() == 0 then return end
   -- Not core.now(), which lags behind the date in HAProxy 3.0.
   local waited_ms = txn.f:date(0, 'ms') - txn:get_var('txn.began_ms')
   -- Timers run by another clock, which can be a little ahead.
