@@ -21,14 +21,19 @@ export class ProxyControl {
 
   /**
    * Sends the commands and returns HAProxy's output.
+   * @param bytesMax stop reading once the output is this long
    * @throws `connect-failed` if HAProxy is not running
    */
-  async run(commands: readonly string[]): Promise<string> {
+  async run(commands: readonly string[], bytesMax = Infinity): Promise<string> {
     const connection = await this.#processes.connect(this.path)
     try {
       connection.end(`${commands.join(';')}\n`)
       const parts: Buffer[] = []
-      for await (const part of connection) parts.push(part as Buffer)
+      let bytes = 0
+      for await (const part of connection as AsyncIterable<Buffer>) {
+        parts.push(part)
+        if ((bytes += part.length) >= bytesMax) break
+      }
       return Buffer.concat(parts).toString()
     } finally {
       connection.destroy()

@@ -23,27 +23,9 @@ export async function readProxyStats(
   processes: Pick<KernelProcesses, 'connect'>,
   execRoot: string,
 ): Promise<ProxyStats | undefined> {
-  const csv = await showStat(processes, execRoot, FRONTENDS + BACKENDS)
-  return csv === undefined ? undefined : parseStats(csv)
-}
-
-/** Reads the total number of 5xx responses, without the per-route statistics. Undefined if HAProxy is not running. */
-export async function readProxyErrors(
-  processes: Pick<KernelProcesses, 'connect'>,
-  execRoot: string,
-): Promise<number | undefined> {
-  const [header, ...rows] = (await showStat(processes, execRoot, FRONTENDS))?.split('\n') ?? []
-  const column = header?.split(',').indexOf('hrsp_5xx')
-  return column === undefined ? undefined : rows.reduce((sum, row) => sum + (Number(row.split(',')[column]) || 0), 0)
-}
-
-async function showStat(
-  processes: Pick<KernelProcesses, 'connect'>,
-  execRoot: string,
-  types: number,
-): Promise<string | undefined> {
   const control = new ProxyControl(processes, join(execRoot, 'http-ingress', 'control.sock'))
-  return control.run([`show stat -1 ${types} -1`]).catch(() => undefined)
+  const csv = await control.run([`show stat -1 ${FRONTENDS + BACKENDS} -1`]).catch(() => undefined)
+  return csv === undefined ? undefined : parseStats(csv)
 }
 
 /** Parses the CSV output of `show stat`, and sums the routes of each service. */

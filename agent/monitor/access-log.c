@@ -73,6 +73,7 @@ static void note_drops(void) {
     char line[80];
     int length = snprintf(line, sizeof line, "{\"at\":%" PRIu64 ",\"dropped\":%" PRIu32 "}\n", wall_ns() / 1000000,
                           info[SK_MEMINFO_DROPS] - known_drops);
+    request_counts_miss(info[SK_MEMINFO_DROPS] - known_drops);
     known_drops = info[SK_MEMINFO_DROPS];
     append(&(struct iovec){ line, (size_t)length }, 1);
 }
@@ -91,7 +92,7 @@ int access_log_open(const char *into) {
 }
 
 bool access_log_collect(void) {
-    static char texts[BATCH][LINE_BYTES];
+    static char texts[BATCH][LINE_BYTES + 1];
     struct iovec room[BATCH], lines[BATCH];
     struct mmsghdr messages[BATCH];
     for (int at = 0; at < BATCH; at++) {
@@ -105,8 +106,10 @@ bool access_log_collect(void) {
         for (int at = 0; at < got; at++) {
             size_t length = messages[at].msg_len;
             /* HAProxy also sends messages about itself. */
-            if (length > 0 && texts[at][0] == '{' && texts[at][length - 1] == '\n')
-                lines[count++] = (struct iovec){ texts[at], length };
+            if (length == 0 || texts[at][0] != '{' || texts[at][length - 1] != '\n') continue;
+            lines[count++] = (struct iovec){ texts[at], length };
+            texts[at][length] = 0;
+            request_counts_add(texts[at]);
         }
         append(lines, count);
     }

@@ -1,7 +1,7 @@
 /* `shoal-monitor --listen NETNS PORT... [--adopt PID] [--log FOLDER] -- PROGRAM ARGUMENT...`: listens on the ports in a
  * network namespace and runs a proxy that inherits the sockets as descriptors 3, 4, ... It starts the proxy again when
  * that ends. The sockets stay open meanwhile, so that clients wait instead of being refused.
- * With --log it collects the proxy's access log (access-log.c).
+ * With --log it collects the proxy's access log (access-log.c), and counts its requests (request-counts.c).
  * A killed keeper leaves its proxy running. Its successor adopts that with its sockets, so that clients notice nothing.
  * SIGHUP is passed on as SIGUSR2 (HAProxy: reload). SIGTERM ends the proxy: requests under way get END_MS. */
 #define _GNU_SOURCE
@@ -143,7 +143,8 @@ int listen_main(int argc, char **argv) {
             { .fd = proxy.fd, .events = POLLIN },
             { .fd = log_pauses ? -1 : log_fd, .events = POLLIN },
         };
-        if (poll(events, 3, log_pauses ? LOG_PAUSE_MS : -1) < 0) continue;
+        int step_left_ms = log_fd < 0 ? -1 : request_counts_flush(log_folder);
+        if (poll(events, 3, log_pauses ? LOG_PAUSE_MS : step_left_ms) < 0) continue;
         log_pauses = events[2].revents != 0 && access_log_collect();
         struct signalfd_siginfo signal;
         if (events[0].revents != 0 && read(signal_fd, &signal, sizeof signal) == sizeof signal) {

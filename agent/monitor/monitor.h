@@ -146,4 +146,9 @@ int listen_main(int argc, char **argv);
 /* access-log.c: the keeper's files with the proxy's requests */
 int access_log_open(const char *folder); /* a descriptor that is readable while lines wait; -1 on failure */
 bool access_log_collect(void);      /* false: more lines wait */
+
+/* request-counts.c: the keeper's sums of those requests */
+void request_counts_add(const char *line);
+void request_counts_miss(uint32_t count);
+int request_counts_flush(const char *folder); /* writes the step if it has ended; returns the ms left of the present */
 #endif

@@ -1,5 +1,10 @@
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
-import { hasManyErrors, RESPONSE_COUNTS_MAX, SHORTAGES_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
+import {
+  failuresOf,
+  hasManyFailures,
+  RESPONSE_COUNTS_MAX,
+  SHORTAGES_MAX,
+} from '../../src/api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { printableLine } from '../../src/base/text/printable.ts'
 
@@ -24,7 +29,7 @@ export class NodeReportCache {
 
   /**
    * Records the report of a heartbeat.
-   * @returns the services with many HTTP errors on some node. All nodes must report them, to give the overall rate.
+   * @returns the services with many failed requests on some node. All nodes report them, to give the overall rate.
    */
   exchange(nodeId: string, report: NodeReport | undefined): readonly string[] {
     if (report === undefined) this.#reports.delete(nodeId)
@@ -58,14 +63,19 @@ export class NodeReportCache {
       }
       reports.set(nodeId, report)
       for (const count of report.responses) {
-        const { total = 0, errors = 0 } = sums.get(count.service) ?? {}
-        sums.set(count.service, { ...count, total: total + count.total, errors: errors + count.errors })
-        if (hasManyErrors(count)) suspects.add(count.service)
+        const { total = 0, errors = 0, unanswered = 0 } = sums.get(count.service) ?? {}
+        sums.set(count.service, {
+          ...count,
+          total: total + count.total,
+          errors: errors + count.errors,
+          unanswered: unanswered + (count.unanswered ?? 0),
+        })
+        if (hasManyFailures(count)) suspects.add(count.service)
       }
     }
     const responses = [...sums.values()]
       .filter(({ service }) => suspects.has(service))
-      .sort((a, b) => b.errors - a.errors)
+      .sort((a, b) => failuresOf(b) - failuresOf(a))
       .slice(0, RESPONSE_COUNTS_MAX)
     this.#watched = responses.map(({ service }) => service)
     return { responses, reports }

@@ -4,31 +4,33 @@ import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { middlewareNames } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { ERROR_SHARE } from '../../src/api/swarm/trouble/host-troubles.ts'
+import { ERROR_SHARE, hasManyFailures, UNANSWERED_SHARE } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, repeatIfOpen, type Finding, type DetectionContext } from './finding.ts'
 import { serviceOutageIds } from './task-findings.ts'
 
 const ERRORS_MIN = 3
+/** Fewer unanswered requests may be those of impatient visitors, unless hardly any other request is answered. */
+const UNANSWERED_MIN = 5
 const NEARLY_ALL = 0.9
 /** Grace period for HTTP errors during an update. Stopping the only task first causes errors until the new one runs. */
 const UPDATE_GRACE_MS = 5 * MINUTE_MS
 
-/** Reports services with a high rate of 5xx responses at the ingress. */
+/** Reports services with a high rate of 5xx responses or unanswered requests at the ingress. */
 export function responseFindings(
   context: DetectionContext,
   counts: readonly ResponseCount[],
   routes: ServiceRoutes,
 ): readonly Finding[] {
-  return counts.flatMap(({ service: name, total, errors }): readonly Finding[] => {
+  return counts.flatMap((count): readonly Finding[] => {
+    const { service: name, total, errors, unanswered = 0 } = count
     const service = context.view.findByName('service', name)
     if (service === undefined || areErrorsExpected(service, routes)) return []
     const id = troubleId('http-errors', service.id)
     const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
     // Keep an open trouble while there are no requests: lack of traffic does not prove recovery.
     if (total === 0) return repeatIfOpen(context, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
-    const isTroubleOpen = context.open.has(id)
-    if (isTroubleOpen ? errors < total * ERROR_SHARE : errors < Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE)) return []
-    const areNearlyAllErrors = errors >= total * NEARLY_ALL
+    if (!(context.open.has(id) ? hasManyFailures(count) : isFailing(count))) return []
+    const failNearlyAll = errors + unanswered >= total * NEARLY_ALL
     // The grace period exceeds the nodes' sampling window, so that a single burst of errors is not reported.
     const graceMs = service.updateStatus?.state === 'updating' ? UPDATE_GRACE_MS : MINUTE_MS
     return [
@@ -38,20 +40,43 @@ export function responseFindings(
         subject: serviceSubject(service),
         graceMs,
         holdMs: 15 * SECOND_MS,
-        isCritical: areNearlyAllErrors,
+        isCritical: failNearlyAll,
         causedBy,
         effect: 'Services whose requests fail',
-        title: `Requests to ${name} fail`,
-        figure: areNearlyAllErrors ? 'nearly all responses are errors' : undefined,
-        cause:
-          `${areNearlyAllErrors ? 'Nearly all' : 'Many'} of its responses through the HTTP ingress have a ` +
-          `status from 500.`,
-        remedy:
-          `"shoal ingress check" tells a wrong port from errors of the application; ` +
-          `for those see "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
+        ...(unanswered > errors ? explainUnanswered(name, failNearlyAll) : explainErrors(name, failNearlyAll)),
       },
     ]
   })
+}
+
+function isFailing({ total, errors, unanswered = 0 }: ResponseCount): boolean {
+  return (
+    errors >= Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE) ||
+    unanswered >= Math.max(UNANSWERED_MIN, total * 2 * UNANSWERED_SHARE) ||
+    unanswered >= Math.max(ERRORS_MIN, total * NEARLY_ALL)
+  )
+}
+
+type Explanation = Pick<Finding, 'title' | 'figure' | 'cause' | 'remedy'>
+
+function explainErrors(name: string, failNearlyAll: boolean): Explanation {
+  return {
+    title: `Requests to ${name} fail`,
+    figure: failNearlyAll ? 'nearly all responses are errors' : undefined,
+    cause: `${failNearlyAll ? 'Nearly all' : 'Many'} of its responses through the HTTP ingress have a status from 500.`,
+    remedy:
+      `"shoal service why ${name}" looks for the cause. "shoal ingress check" tells a wrong port from errors of the ` +
+      `application; for those see "shoal ingress logs --status 5xx ${name}".`,
+  }
+}
+
+function explainUnanswered(name: string, failNearlyAll: boolean): Explanation {
+  return {
+    title: `Requests to ${name} get no answer`,
+    figure: failNearlyAll ? 'nearly all visitors wait in vain' : undefined,
+    cause: `${failNearlyAll ? 'Nearly all' : 'Many'} of its visitors get no response: it hangs or is overloaded.`,
+    remedy: `"shoal service why ${name}" looks for the cause.`,
+  }
 }
 
 /** Whether 5xx responses are expected: the service is scaled to 0, has no route, or shows a maintenance page. */

@@ -291,6 +291,23 @@ test('errors count by their share on all nodes, when they last, and not behind a
   assert.deepEqual(await world.after(MINUTE_MS), [])
 })
 
+test('a site whose visitors get no answer is a trouble, and a few impatient visitors are none', async () => {
+  await using world = await watching([node('a'), routed('web', PLAIN)])
+  const reporting = async (unanswered: number, total: number): Promise<readonly string[]> => {
+    for (let left = 80_000; left > 0; left -= 5_000) {
+      const responses = [{ service: 'web', total, errors: 0, unanswered }]
+      world.watch.reports.exchange('a', { responses, backupFailure: '' })
+      await world.clock.advance(5_000)
+    }
+    return world.after(0)
+  }
+  assert.deepEqual([await reporting(20, 100), await reporting(4, 6), await reporting(2, 2)], [[], [], []])
+  assert.deepEqual(await reporting(30, 40), ['Requests to web get no answer'])
+  assert.deepEqual(await reporting(20, 100), ['Requests to web get no answer'])
+  assert.deepEqual(await reporting(10, 100), [])
+  assert.deepEqual(await reporting(3, 3), ['Requests to web get no answer: nearly all visitors wait in vain'])
+})
+
 test("a stack's rollback after a failure is listed for twelve hours, and one by a user is not", async () => {
   const stack = (id: string, message: string, ageMs: number): Draft<StoreObject> => ({
     stack: {

@@ -93,6 +93,7 @@ export async function openHost(
   const { sockets } = networkKernel
   const deps: HostDeps = { ...given, clock, random, kernel, sockets, id, engine, audit, resources: sampler }
   const services = NODE_HOOKS.createSharedServices(deps)
+  services.ingress.requests.subscribe(step => metrics?.responseTimes.add(step))
   return { ...deps, ...services, kv, attachments, metrics, selfCheck, work, disks, memoryReserve, sampler }
 }
 

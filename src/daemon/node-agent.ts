@@ -66,10 +66,8 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const nodeReporter = startNodeReporter({
     ...parts,
     shortages,
-    processes: parts.kernel.processes,
     networks: parts.engine.networks,
-    execRoot: parts.config().execRoot,
-    hasIngress: () => ingress.isLoaded(),
+    requests: parts.ingress.requests,
     siteReport: () => ingress.siteReport(),
     probeAddresses: (survey, signal) => ingress.probeAddresses(survey, signal),
   })

@@ -132,8 +132,6 @@ export interface TransferDeps extends AgentDeps {
 export interface AgentIngress extends AsyncDisposable {
   readonly proxy: IngressProxy
   readonly ports: PortProbe
-  /** Whether the proxy has a routing table. */
-  isLoaded(): boolean
   /** The state of the ingress, for the node's description. */
   describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }
   siteReport(): SiteReport | undefined

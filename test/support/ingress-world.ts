@@ -19,19 +19,23 @@ export type Services = Readonly<Record<string, readonly string[]>>
 /** The HTTP ingress of a host without managers and containers, in a network namespace of its own. */
 export class IngressWorld implements AsyncDisposable {
   readonly name: string
-  readonly ingress: ProxyController
+  ingress: ProxyController
   readonly folder = mkdtempSync(join(tmpdir(), 'shoal-ingress-'))
   readonly #children: ChildProcess[] = []
 
   private constructor(name: string) {
     this.name = name
-    const kernel = createLinuxKernel()
     mkdirSync(this.files)
-    this.ingress = new ProxyController({
+    this.ingress = this.#newController()
+  }
+
+  #newController(): ProxyController {
+    const kernel = createLinuxKernel()
+    return new ProxyController({
       kernel,
       files: new IngressFiles(this.files, kernel.mounts),
       monitorPath: MONITOR_PATH,
-      netnsOf: () => `/run/netns/${name}`,
+      netnsOf: () => `/run/netns/${this.name}`,
       clock: new SystemClock(),
       logger: new MemoryLogger(),
     })
@@ -72,6 +76,13 @@ export class IngressWorld implements AsyncDisposable {
       }),
       new Map(secrets),
     )
+  }
+
+  /** Replaces the controller, as a restart of the daemon does. The proxy keeps running. */
+  async restartDaemon(meanwhile: () => void): Promise<void> {
+    await this.ingress[Symbol.asyncDispose]()
+    meanwhile()
+    this.ingress = this.#newController()
   }
 
   /** Starts a program in the namespace; it ends with this world. */

@@ -14077,6 +14077,13 @@ export const SCHEMA = {
        }
       },
       "ResponseCount": {
+       "oneofs": {
+        "_unanswered": {
+         "oneof": [
+          "unanswered"
+         ]
+        }
+       },
        "fields": {
         "service": {
          "type": "string",
@@ -14089,6 +14096,13 @@ export const SCHEMA = {
         "errors": {
          "type": "uint64",
          "id": 3
+        },
+        "unanswered": {
+         "type": "uint64",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -98,6 +98,8 @@ export interface ResponseCount {
   readonly total: number
   /** with a status from 500 */
   readonly errors: number
+  /** requests without a response, which are part of total */
+  readonly unanswered?: number
 }
 
 /** What only a node knows. It goes with heartbeats, and is not stored. */

@@ -49,7 +49,7 @@ export interface ServiceRequests extends RequestCounts {
   readonly serviceName: string
   readonly tasks: readonly TaskRequests[]
   readonly paths: readonly PathRequests[]
-  /** Requests that had waited for a whole step when it ended, and still did. Long polls are among them. */
+  /** Requests that waited for a response through the whole step, and still do. Long polls are among them. */
   readonly waiting: number
 }
 

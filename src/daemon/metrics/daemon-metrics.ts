@@ -2,6 +2,7 @@ import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom
 import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 import { ClusterMetrics, TroubleMetrics, type ClusterSources, type TroubleSources } from './cluster-metrics.ts'
 import { HttpMetrics, NodeMetrics, type NodeSources } from './node-metrics.ts'
+import { ResponseTimeMetrics } from './response-time-metrics.ts'
 import { SwarmMetrics, type SwarmSources } from './swarm-metrics.ts'
 
 /** Data sources, read at each scrape. */
@@ -25,6 +26,7 @@ const LOOP_PRECISION_MS = 1000
 
 /** The daemon's Prometheus metrics under dockerd's names, plus those of the process and of Node. */
 export class DaemonMetrics {
+  readonly responseTimes = new ResponseTimeMetrics()
   readonly #registry = new Registry()
   #swarm: SwarmMetrics | undefined
   #http: HttpMetrics | undefined
@@ -102,7 +104,7 @@ export class DaemonMetrics {
     await Promise.all(
       [this.#swarm, this.#http, this.#node, this.#cluster, this.#troubles].map(async each => each?.refresh()),
     )
-    return this.#registry.metrics()
+    return (await this.#registry.metrics()) + this.responseTimes.text()
   }
 
   /** Adds the metrics of this host's swarm. */

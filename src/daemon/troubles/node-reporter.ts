@@ -1,19 +1,17 @@
-import { readProxyErrors, readProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
-import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { Networks } from '../../../agent/network/networks.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
 import type { NodeReport } from '../../api/generated/troubles.ts'
-import { abortable } from '../../base/async/abort.ts'
+import type { RequestStep } from '../../api/swarm/response-times.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
-import { ResponseWindow, SAMPLE_MS } from './response-window.ts'
+import { ResponseWindow } from './response-window.ts'
+
+const SAMPLE_MS = 10_000
 
 export interface NodeReporterDeps {
-  readonly processes: Pick<KernelProcesses, 'connect'>
   readonly networks: Pick<Networks, 'hiddenPrograms' | 'portConflicts'>
-  readonly execRoot: string
-  readonly hasIngress: () => boolean
+  readonly requests: { subscribe(listener: (step: RequestStep) => void): Disposable }
   readonly probeAddresses: NodeReporter['probeAddresses']
   readonly siteReport: () => NodeReport['sites']
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
@@ -26,15 +24,10 @@ export interface NodeReporterDeps {
 
 /** Collects this node's heartbeat report, from which the leader detects troubles. Runs until it is disposed. */
 export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncDisposable {
-  const { processes, networks, execRoot, clock } = deps
-  const window = new ResponseWindow({
-    errors: async () => (deps.hasIngress() ? readProxyErrors(processes, execRoot) : undefined),
-    figures: () => readProxyStats(processes, execRoot),
-  })
+  const { networks, clock } = deps
+  const window = new ResponseWindow(clock)
+  const subscription = deps.requests.subscribe(step => window.add(step))
   const group = new TaskGroup(deps.logger)
-  group.run('count the responses of the HTTP ingress', async signal => {
-    for (; ; await clock.sleep(SAMPLE_MS, signal)) await abortable(window.sample(), signal)
-  })
   const unknown = (err: unknown): undefined => void deps.logger.debug("cannot list the host's sockets", { err })
   let hidden: NodeReport['hidden']
   group.run('look for programs that published ports hide', async signal => {
@@ -64,6 +57,9 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
     watch: services => window.watch(services),
     probeAddresses: deps.probeAddresses,
     portConflicts: async ports => networks.portConflicts?.(ports).catch(unknown),
-    [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: () => {
+      subscription[Symbol.dispose]()
+      return group[Symbol.asyncDispose]()
+    },
   }
 }

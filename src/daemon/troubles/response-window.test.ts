@@ -1,38 +1,76 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { addCounts, bucketOf, NO_REQUESTS, type PathRequests } from '../../api/swarm/response-times.ts'
+import { FakeClock } from '../../platform/clock/fake-clock.ts'
 import { ResponseWindow } from './response-window.ts'
 
-function proxy() {
-  const state = { good: 0, bad: 0, reads: 0 }
-  const window = new ResponseWindow({
-    errors: async () => state.bad,
-    figures: async () => {
-      state.reads++
-      const responses = new Map(Object.entries({ '2xx': state.good, '5xx': state.bad }))
-      return { connections: 0, services: new Map([['web', { responses, receivedBytes: 0, sentBytes: 0 }]]) }
-    },
-  })
-  const serve = async (good: number, bad: number) => {
-    Object.assign(state, { good: state.good + good, bad: state.bad + bad })
-    await window.sample()
-    return window.counts.map(({ total, errors }) => `${errors} of ${total}`)
-  }
-  return { state, window, serve }
+function answered(path: string, requests: number, ms = 20): PathRequests {
+  return { ...NO_REQUESTS, path, requests, times: [...new Array<number>(bucketOf(ms)).fill(0), requests] }
 }
 
-test('routes are not read while no response is an error, unless the leader watches one', async () => {
-  const { state, window, serve } = proxy()
-  assert.deepEqual([await serve(100, 0), await serve(100, 0), state.reads], [[], [], 0])
+/** A path with unanswered requests, and perhaps prompt responses. */
+function lost(path: string, unanswered: number, responses = 0): PathRequests {
+  return { ...answered(path, responses), requests: unanswered + responses, unanswered }
+}
+
+function site() {
+  const clock = new FakeClock()
+  const window = new ResponseWindow(clock)
+  /** Adds equal steps. @returns what the node then reports */
+  const serve = (steps: number, paths: readonly PathRequests[], waiting = 0): string => {
+    const web = { ...paths.reduce(addCounts, NO_REQUESTS), serviceId: 'id', serviceName: 'web', tasks: [], paths }
+    for (let step = 0; step < steps; step++) window.add({ endMs: 0, uncounted: 0, services: [{ ...web, waiting }] })
+    return window.counts.map(({ total, errors, unanswered }) => `${errors}+${unanswered} of ${total}`).join()
+  }
+  return { clock, window, serve }
+}
+
+test('a healthy service is reported only while the leader watches it, and only while requests are counted', async () => {
+  const { clock, window, serve } = site()
+  assert.equal(serve(5, [lost('/', 1, 99)]), '')
   window.watch(['web'])
-  await serve(100, 0)
-  assert.deepEqual(await serve(70, 0), ['0 of 70'])
+  assert.equal(serve(1, [answered('/', 100)]), '0+2 of 300')
+  await clock.advance(40_000)
+  assert.deepEqual(window.counts, [])
+  assert.equal(serve(1, [answered('/', 100)]), '0+0 of 100')
 })
 
-test('errors are reported for three samples, also across a reload of the proxy', async () => {
-  const { state, serve } = proxy()
-  await serve(1_000, 5)
-  assert.deepEqual(await serve(10, 10), ['10 of 20'])
-  Object.assign(state, { good: 0, bad: 0 })
-  assert.deepEqual(await serve(5, 5), ['15 of 30'])
-  assert.deepEqual([await serve(10, 0), await serve(10, 0), await serve(10, 0)], [['15 of 40'], ['5 of 30'], []])
+test('errors are reported for three steps', () => {
+  const { serve } = site()
+  assert.equal(serve(1, [{ ...answered('/', 20), errors: 10 }]), '10+0 of 20')
+  assert.deepEqual([serve(2, [answered('/', 10)]), serve(1, [answered('/', 10)])], ['10+0 of 40', ''])
+})
+
+test('unanswered requests count if the whole site hangs, or three of four time out', () => {
+  const { serve } = site()
+  serve(1, [answered('/', 5), answered('/page', 5)])
+  assert.equal(serve(30, [lost('/page', 10)]), '0+30 of 30')
+  assert.equal(site().serve(30, [lost('/', 3, 1), lost('/page', 3, 1)]), '0+18 of 24')
+  assert.equal(site().serve(30, [answered('/', 1, 2_500), lost('/page', 3)]), '0+9 of 12')
+})
+
+test('an ordinary path that begins to hang counts, although the others are answered', () => {
+  const { serve } = site()
+  serve(6, [answered('/', 5), answered('/orders', 5)])
+  assert.equal(serve(30, [answered('/', 5), lost('/orders', 5)]), '0+15 of 30')
+})
+
+test('cancelled long polls do not count, also when the site is idle later, and do not hide a hang', () => {
+  const { serve } = site()
+  serve(1, [answered('/', 5), answered('/poll', 20)])
+  assert.equal(serve(2, [answered('/', 1), lost('/poll', 20, 2)]), '')
+  assert.equal(serve(30, [lost('/poll', 20)], 20), '')
+  assert.equal(serve(3, [lost('/', 2), lost('/poll', 20)]), '0+6 of 6')
+})
+
+test('many unanswered paths are no long polls', () => {
+  const hanging = ['/a', '/b', '/c', '/d', '/e', '/f'].map(path => lost(path, 1))
+  assert.equal(site().serve(30, [answered('/', 1), ...hanging]), '0+9 of 12')
+})
+
+test('visitors who never give up count once nothing is answered, unless the service holds requests on purpose', () => {
+  const { serve } = site()
+  assert.deepEqual([serve(3, [answered('/', 1)], 10), serve(3, [], 10)], ['', '0+10 of 10'])
+  serve(1, [answered('/poll', 10, 300_000)])
+  assert.equal(serve(30, [], 10), '')
 })

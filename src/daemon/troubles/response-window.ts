@@ -1,41 +1,41 @@
-import type { ProxyStats, ServiceStats } from '../../../agent/haproxy/proxy-stats.ts'
-import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/host-troubles.ts'
 import type { ResponseCount } from '../../api/generated/troubles.ts'
+import { countTimes, REQUEST_STEP_MS, type RequestStep, type ServiceRequests } from '../../api/swarm/response-times.ts'
+import { failuresOf, hasManyFailures, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/host-troubles.ts'
+import type { Clock } from '../../base/clock.ts'
+import { groupBy } from '../../base/group-by.ts'
+import { LongPolls } from './long-polls.ts'
 
-export const SAMPLE_MS = 10_000
 /** The window is half a minute. */
-const SAMPLES = 3
+const STEPS = 3
 
-export interface ProxyCounters {
-  /** The total of 5xx responses over all routes, which is cheap to read. Undefined while no proxy runs. */
-  readonly errors: () => Promise<number | undefined>
-  /** The proxy's full statistics, with one line per route. */
-  readonly figures: () => Promise<ProxyStats | undefined>
+/** What is kept of a service's step. */
+interface Sample extends Pick<ServiceRequests, 'serviceId' | 'serviceName' | 'errors' | 'waiting'> {
+  readonly responses: number
+  /** Whether a task responded, rather than only the proxy. */
+  readonly hasAnswers: boolean
+  readonly losses: readonly { readonly path: string; readonly unanswered: number }[]
 }
 
-/**
- * Counts the responses of this node's HTTP ingress in the last half minute. Per-route statistics are read only while
- * there are errors, or while the leader watches a service.
- */
+/** Counts how the requests to this node's HTTP ingress have ended in the last half minute, without long polls. */
 export class ResponseWindow {
-  readonly #proxy: ProxyCounters
-  #errors = 0
-  #samplesSinceError = Infinity
-  #before: ProxyStats | undefined
-  #samples: (readonly ResponseCount[])[] = []
+  readonly #clock: Clock
+  readonly #polls = new LongPolls()
+  #steps: readonly (readonly Sample[])[] = []
+  #addedMs = -Infinity
   #sums: readonly ResponseCount[] = []
   #watched: readonly string[] = []
 
-  constructor(proxy: ProxyCounters) {
-    this.#proxy = proxy
+  constructor(clock: Clock) {
+    this.#clock = clock
   }
 
-  /** The services that the leader watches, then those with many errors. */
+  /** The services that the leader watches, then those with many failures. None while nothing is counted. */
   get counts(): readonly ResponseCount[] {
+    if (this.#isOutdated()) return []
     const isWatched = ({ service }: ResponseCount): boolean => this.#watched.includes(service)
     return this.#sums
-      .filter(count => isWatched(count) || hasManyErrors(count))
-      .sort((a, b) => Number(isWatched(b)) - Number(isWatched(a)) || b.errors - a.errors)
+      .filter(count => isWatched(count) || hasManyFailures(count))
+      .sort((a, b) => Number(isWatched(b)) - Number(isWatched(a)) || failuresOf(b) - failuresOf(a))
       .slice(0, RESPONSE_COUNTS_MAX)
   }
 
@@ -43,35 +43,45 @@ export class ResponseWindow {
     this.#watched = services
   }
 
-  /** Call it every SAMPLE_MS. */
-  async sample(): Promise<void> {
-    const errors = await this.#proxy.errors()
-    this.#samplesSinceError = errors !== undefined && errors !== this.#errors ? 0 : this.#samplesSinceError + 1
-    this.#errors = errors ?? 0
-    const isWanted = errors !== undefined && (this.#samplesSinceError < SAMPLES || this.#watched.length > 0)
-    const [before, now] = [this.#before, isWanted ? await this.#proxy.figures() : undefined]
-    this.#before = now
-    this.#samples = before && now ? [...this.#samples, growth(before, now)].slice(-SAMPLES) : []
-    const sums = new Map<string, ResponseCount>()
-    for (const { service, total, errors } of this.#samples.flat()) {
-      const sum = sums.get(service)
-      sums.set(service, { service, total: total + (sum?.total ?? 0), errors: errors + (sum?.errors ?? 0) })
-    }
-    this.#sums = [...sums.values()]
+  add({ services }: RequestStep): void {
+    this.#polls.add(services)
+    const latest = services.map(sampleOf)
+    this.#steps = [...(this.#isOutdated() ? [] : this.#steps), latest].slice(-STEPS)
+    this.#addedMs = this.#clock.monotonicMs()
+    const waiting = new Map(latest.map(sample => [sample.serviceName, this.#hanging(sample)]))
+    this.#sums = [...groupBy(this.#steps.flat(), ({ serviceName }) => serviceName)].flatMap(([service, samples]) => {
+      const sum = (count: (sample: Sample) => number): number => samples.reduce((all, each) => all + count(each), 0)
+      // While other requests are answered, those that wait may be long polls of which none has ended yet.
+      const hanging = samples.some(({ hasAnswers }) => hasAnswers) ? 0 : (waiting.get(service) ?? 0)
+      const unanswered = sum(sample => this.#lost(sample)) + hanging
+      const total = sum(({ responses }) => responses) + unanswered
+      return total === 0 ? [] : { service, total, errors: sum(({ errors }) => errors), unanswered }
+    })
+  }
+
+  #lost({ serviceId, losses }: Sample): number {
+    return losses.reduce((sum, each) => sum + (this.#polls.isPolled(serviceId, each.path) ? 0 : each.unanswered), 0)
+  }
+
+  #hanging({ serviceId, waiting }: Sample): number {
+    return this.#polls.holdsRequests(serviceId) ? 0 : waiting
+  }
+
+  #isOutdated(): boolean {
+    return this.#clock.monotonicMs() - this.#addedMs > STEPS * REQUEST_STEP_MS
   }
 }
 
-function growth(before: ProxyStats, now: ProxyStats): readonly ResponseCount[] {
-  return [...now.services].flatMap(([service, figures]) => {
-    const [old, count] = [countOf(before.services.get(service)), countOf(figures)]
-    // A proxy reload resets its counters.
-    const isReset = count.total < old.total || count.errors < old.errors
-    const [total, errors] = isReset ? [count.total, count.errors] : [count.total - old.total, count.errors - old.errors]
-    return total === 0 ? [] : { service, total, errors: Math.min(errors, total) }
-  })
-}
-
-function countOf(figures: ServiceStats | undefined): { readonly total: number; readonly errors: number } {
-  const total = [...(figures?.responses.values() ?? [])].reduce((sum, count) => sum + count, 0)
-  return { total, errors: figures?.responses.get('5xx') ?? 0 }
+function sampleOf(service: ServiceRequests): Sample {
+  const { serviceId, serviceName, requests, errors, unanswered, waiting, times, paths } = service
+  const losses = paths.flatMap(each => (each.unanswered === 0 ? [] : { path: each.path, unanswered: each.unanswered }))
+  return {
+    serviceId,
+    serviceName,
+    errors,
+    waiting,
+    responses: requests - unanswered,
+    hasAnswers: countTimes(times) > 0,
+    losses,
+  }
 }

@@ -5,6 +5,9 @@ import { Agent, createServer, request, type IncomingMessage, type Server } from 
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { after, before, test } from 'node:test'
+import { readWaitingRequests } from '../../../agent/haproxy/waiting-requests.ts'
+import type { RawAccessLogLine } from '../../../src/features/ingress/node/proxy/access-log.ts'
+import { statusOf } from '../../../src/features/ingress/node/proxy/read-access-log.ts'
 import type { IngressBackend } from '../../../src/features/ingress/node/proxy/ingress-state.ts'
 import type { HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { dispose } from '../../support/dispose.ts'
@@ -121,6 +124,22 @@ test('a request ends at its task when the client leaves, and is not sent again',
     return (await proxy.control('show events access')).includes(String.raw`hang\/left`) || undefined
   })
   assert.equal(arrivals.get('/hang/left'), 1)
+})
+
+test('a POST waits once its body is complete, and is no error of the task when its client leaves', async () => {
+  const headers = { host: 'a.test', 'content-length': 2 }
+  const sent = request({ host: '127.0.0.1', port: proxy.port, method: 'POST', path: '/hang/posted', headers })
+  sent.on('error', () => undefined).write('a')
+  await eventually('it arrives', 20_000, async () => arrivals.get('/hang/posted'))
+  const waiting = async () => readWaitingRequests({ run: async commands => proxy.control(commands.join(';')) })
+  assert.deepEqual(await waiting(), [])
+  sent.end('b')
+  assert.equal((await eventually('it waits', 20_000, async () => (await waiting())[0])).service, 'a.test')
+  sent.destroy()
+  const line = await eventually('it is logged', 20_000, async () =>
+    (await proxy.control('show events access')).split('\n').find(each => each.includes('posted')),
+  )
+  assert.equal(statusOf(JSON.parse(line) as RawAccessLogLine), 0)
 })
 
 test('requests that the proxy ends on a route with a filter leave no stream behind, and are logged', async () => {

@@ -19,6 +19,8 @@ const DOCKER_PROGRAMS = ['docker-proxy', 'dockerd']
 export const RESPONSE_COUNTS_MAX = 50
 /** An `http-errors` trouble begins at twice this share of failed responses, and ends below this share. */
 export const ERROR_SHARE = 0.05
+/** The same for unanswered requests. It is higher, because some visitors of a healthy site are impatient. */
+export const UNANSWERED_SHARE = 0.15
 
 export function diskTrouble(node: TroubleSubject, { level, reason, usage }: DiskState): TroubleDraft {
   const [state, effect] = DISK_TEXTS[level]
@@ -79,9 +81,13 @@ export function hiddenProgramTrouble(
   }
 }
 
-/** Whether the error rate reaches ERROR_SHARE. The cluster's rate can reach it only if some node's does. */
-export function hasManyErrors({ total, errors }: ResponseCount): boolean {
-  return errors > 0 && errors >= total * ERROR_SHARE
+/** Whether errors or unanswered requests reach their share. The cluster's can reach it only if some node's do. */
+export function hasManyFailures({ total, errors, unanswered = 0 }: ResponseCount): boolean {
+  return total > 0 && (errors >= total * ERROR_SHARE || unanswered >= total * UNANSWERED_SHARE)
+}
+
+export function failuresOf({ errors, unanswered = 0 }: ResponseCount): number {
+  return errors + unanswered
 }
 
 /** This many kills for memory within KILLS_KEPT_MS are a trouble. A node reports as many for each service. */

@@ -55,6 +55,13 @@ test('the requests of the last hour are added up by minute, and silent nodes are
   assert.deepEqual(rest, { UnreadNodes: ['c'] })
 })
 
+test('a request is unanswered if its visitor left after waiting, unless it was a probe or an upload', async () => {
+  const left = (ms: number, probe = '-', uploadBytes = 80) =>
+    ({ ...line(0, SECURE, 400, 'CH'), ms, counts: [probe, 0, -1, uploadBytes] }) as LogLine
+  const { Routes } = await trafficOf({ a: [file(5, left(3_000), left(200), left(3_000, '1'), left(3_000, '-', 1e6))] })
+  assert.equal(Routes[0]?.Unanswered?.[59], 1)
+})
+
 test('a log that has lost requests says since when it is complete', async () => {
   const full = Array.from({ length: 8 }, (_, at) => file(at + 1))
   assert.equal((await trafficOf({ a: full })).CompleteSince, new Date(ago(8)).toISOString())

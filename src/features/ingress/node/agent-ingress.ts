@@ -45,7 +45,6 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
   return {
     proxy: withDnsChallenges(listener.observe(deps.ingress.observe(proxy)), challenges),
     ports: portProbe({ ...deps, ...ingressPaths(execRoot) }),
-    isLoaded: () => deps.ingress.isLoaded,
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),
     siteReport: () => sites.report,
     probeAddresses: async (survey, signal) => {

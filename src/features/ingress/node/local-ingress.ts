@@ -37,9 +37,9 @@ interface IngressDiagnosticsDeps {
   readonly logger: Logger
 }
 
-/** Probes this node's HTTP ingress and reads its access log, on demand. Does no background work. */
+/** Probes this node's HTTP ingress, and reads its access log and request counts. */
 export class LocalIngressDiagnostics implements IngressDiagnostics {
-  readonly requests = new RequestSteps()
+  readonly requests: RequestSteps
   readonly #deps: IngressDiagnosticsDeps
   readonly #names: TaskAddressHistory
   readonly #newTables = new WorkQueue<'table'>()
@@ -48,11 +48,7 @@ export class LocalIngressDiagnostics implements IngressDiagnostics {
   constructor(deps: IngressDiagnosticsDeps) {
     this.#deps = deps
     this.#names = new TaskAddressHistory(deps.folder)
-  }
-
-  /** Whether this host has routes to serve. */
-  get isLoaded(): boolean {
-    return this.#table !== undefined
+    this.requests = new RequestSteps({ ...deps, names: this.#names, table: () => this.#table })
   }
 
   get table(): NetworkTable | undefined {

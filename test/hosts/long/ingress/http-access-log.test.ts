@@ -1,10 +1,23 @@
 /** The keeper collects the access log of a real HAProxy, whatever happens to either. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { make } from '../../../../src/api/codec/codec.ts'
+import {
+  addCounts,
+  countTimes,
+  NO_REQUESTS,
+  OTHER_PATHS,
+  percentileMs,
+  STEP_PATHS_MAX,
+  type RequestCounts,
+  type RequestStep,
+} from '../../../../src/api/swarm/response-times.ts'
+import { RequestSteps } from '../../../../src/features/ingress/node/request-steps.ts'
+import { MemoryLogger } from '../../../../src/platform/log/memory-logger.ts'
 import { AccessLogFiles } from '../../../../src/features/ingress/node/proxy/access-log-files.ts'
 import { ProxyControl } from '../../../../agent/haproxy/proxy-control.ts'
 import { backendName } from '../../../../src/features/ingress/node/proxy/route-groups.ts'
@@ -19,13 +32,16 @@ const SOON_MS = 30_000
 const TASK = '127.0.0.2'
 /** Nothing listens at the second address. */
 const SERVICES = { 'a.test': [TASK], 'refusing.test': ['127.0.0.3'] }
-/** Holds /held until its input has a line, breaks off /broken, and hangs up on /dropped. */
+/** Holds /held until its input has a line, breaks off /broken, hangs up on /dropped, and takes time for others. */
 const SERVER = `
   require('http').createServer(({ url }, answer) => {
     if (url === '/held') console.log('held'), process.stdin.once('data', () => answer.end())
     else if (url === '/broken') answer.writeHead(200, { 'content-length': 9 }).write('a', () => answer.destroy())
     else if (url === '/dropped') answer.destroy()
-    else answer.end()
+    else if (url === '/slow') setTimeout(() => answer.end(), 300)
+    else if (url === '/stream') answer.write('a'), setTimeout(() => answer.end(), 4000)
+    else if (url.startsWith('/missing')) answer.writeHead(404).end()
+    else if (url !== '/hang') answer.end()
   }).listen(8080, '${TASK}', () => console.log('ready'))`
 let world: IngressWorld
 let server: ReturnType<IngressWorld['spawn']>
@@ -39,9 +55,9 @@ after(async () => {
   await dispose(world)
 })
 
-async function get(path: string, host = 'a.test'): Promise<string> {
+async function get(path: string, host = 'a.test', ...flags: readonly string[]): Promise<string> {
   const curl = ['curl', '-si', '-m', '60', '--noproxy', '*', '-H', `Host: ${host}`, '--request-target', path]
-  return (await run('ip', ['netns', 'exec', world.name, ...curl, '127.0.0.1'])).stdout
+  return (await run('ip', ['netns', 'exec', world.name, ...curl, ...flags, '127.0.0.1'])).stdout
 }
 
 async function read(target = ''): Promise<readonly NodeLogBatch[]> {
@@ -60,6 +76,38 @@ async function untilLogged(beginning: string): Promise<NodeLogBatch['entries'][n
 function pidIn(file: string): number {
   const content = JSON.parse(readFileSync(join(world.files, file), 'utf8')) as number | { readonly pid: number }
   return typeof content === 'number' ? content : content.pid
+}
+
+/** The steps that the keeper counts while `visit` runs. */
+async function countedIn(visit: () => Promise<unknown>): Promise<readonly RequestStep[]> {
+  const services = Object.keys(SERVICES).map(name => make('NetworkService', { serviceId: name, name }))
+  const task = { address: TASK, name: 'a.test.1.id', service: 'a.test', sinceMs: 0 }
+  const counter = new RequestSteps({
+    folder: world.files,
+    names: { find: address => (address === TASK ? task : undefined) },
+    table: () => make('NetworkTable', { services }),
+    clock: new SystemClock(),
+    logger: new MemoryLogger(),
+  })
+  const steps: RequestStep[] = []
+  counter.publish([])
+  using _ = counter.subscribe(step => steps.push(step))
+  await visit()
+  const mark = `/mark${Date.now()}`
+  await get(mark, 'none.test')
+  await untilLogged(mark)
+  const loggedMs = Date.now()
+  await eventually('the end of the step', SOON_MS, async () => {
+    counter.publish([])
+    return steps.find(({ endMs }) => endMs > loggedMs)
+  })
+  return steps
+}
+
+function countsOf(steps: readonly RequestStep[], path?: string): RequestCounts {
+  const ofService = steps.flatMap(({ services }) => services).filter(({ serviceName }) => serviceName === 'a.test')
+  const all = ofService.flatMap(({ paths }) => paths).filter(each => path === undefined || each.path === path)
+  return all.reduce(addCounts, NO_REQUESTS)
 }
 
 test('a line has no query, is cut when it is long, and says why a request failed', async () => {
@@ -86,6 +134,56 @@ test('a line has no query, is cut when it is long, and says why a request failed
   const refused = await untilLogged('/refused')
   assert.deepEqual([refused.Status, refused.Reason], [503, 'no task is running or accepts connections'])
   assert.ok(refused.Retries > 0)
+})
+
+test('the keeper counts errors, unanswered requests and times to the first byte, by task and path', async () => {
+  const steps = await countedIn(async () => {
+    await Promise.all([
+      ...['/slow', '/stream', '/dropped', '/missing/a', '/v2/users/17/orders?a=b', '/v2/users/a@b.test/orders'].map(
+        async path => get(path),
+      ),
+      get('/a"b/c\\d/%20/e/f/g/h/i'),
+      get('/hang', 'a.test', '-m', '4'),
+      get('/hang', 'a.test', '-m', '4', '-d', 'x'),
+      get('/hang', 'a.test', '-m', '4', '-A', 'shoal-ingress-check'),
+      get('/hang', 'a.test', '-m', '0.2'),
+      get('/upload', 'a.test', '-d', 'x'.repeat(100_000)),
+      get('/', 'refusing.test'),
+    ])
+  })
+  const summary = (path?: string): readonly number[] => {
+    const { requests, errors, unanswered, times } = countsOf(steps, path)
+    return [requests, errors, unanswered, countTimes(times)]
+  }
+  assert.deepEqual(summary('/hang'), [2, 0, 2, 0])
+  assert.deepEqual(summary('/dropped'), [1, 1, 0, 0])
+  assert.deepEqual(summary('/upload'), [1, 0, 0, 0])
+  assert.deepEqual(summary('/v2/users/*/orders'), [2, 0, 0, 2])
+  assert.deepEqual(summary('/*/*/*/e/f/g/*'), [1, 0, 0, 1])
+  assert.deepEqual(summary(OTHER_PATHS), [1, 0, 0, 1])
+  assert.deepEqual(summary(), [10, 1, 2, 6])
+  const slow = countsOf(steps, '/slow')
+  assert.ok(slow.totalMs >= 290 && Math.abs((percentileMs(slow.times, 0.95) ?? 0) / slow.totalMs - 1) < 0.1)
+  assert.ok(countsOf(steps, '/stream').totalMs < 3_000, 'the time of the body does not count')
+  const tasks = steps.flatMap(({ services }) => services.flatMap(each => each.tasks))
+  assert.deepEqual(new Set(tasks.map(({ taskId }) => taskId)), new Set(['id', '']))
+  const refused = tasks.filter(({ taskId }) => taskId === '').reduce(addCounts, NO_REQUESTS)
+  assert.deepEqual([refused.errors, refused.times], [1, []])
+})
+
+test('a keeper of an older version is replaced, and endless distinct paths are counted in few rows', async () => {
+  const older = pidIn('keeper.json')
+  const proxy = pidIn('haproxy.pid')
+  await world.restartDaemon(() => {
+    const path = join(world.files, 'keeper.json')
+    writeFileSync(path, readFileSync(path, 'utf8').replace(',"countsRequests":true', ''))
+  })
+  await world.serve(SERVICES)
+  assert.deepEqual([pidIn('keeper.json') === older, pidIn('haproxy.pid')], [false, proxy])
+  const curl = ['curl', '-s', '--noproxy', '*', '-H', 'Host: a.test', '127.0.0.1/[a-z][a-z][a-d]']
+  const steps = await countedIn(async () => run('ip', ['netns', 'exec', world.name, ...curl]))
+  assert.equal(countsOf(steps).requests, 26 * 26 * 4)
+  assert.ok(steps.every(({ services }) => services.every(({ paths }) => paths.length <= STEP_PATHS_MAX + 1)))
 })
 
 test('a request that has gone through the relay names its task in the log, and not to the client', async () => {

@@ -66,7 +66,7 @@ export interface RawAccessLogLine {
    * For agent/monitor/request-counts.c, in one field to keep the lines short. `requestMs` passed before the request was
    * passed on, and `transferMs` after the response began; it is -1 if no task responded.
    */
-  readonly counts?: readonly [isProbe: number, requestMs: number, transferMs: number, uploadBytes: number]
+  readonly counts?: readonly [probe: '1' | '-', requestMs: number, transferMs: number, uploadBytes: number]
 }
 
 /** agent/monitor/request-counts.c relies on the order of the fields. */
@@ -86,7 +86,7 @@ const LOG_FIELD_FORMATS: Readonly<Record<keyof RawAccessLogLine, string>> = {
   end: '"%ts"',
   retries: '"%rc"',
   cause: '"%[var(txn.cause)]"',
-  counts: '[%[var(txn.check,0)],%TR,%Td,%U]',
+  counts: '["%[var(txn.check)]",%TR,%Td,%U]',
 }
 
 /** Rules of a frontend: one line of JSON for each request, without the query, which may hold secrets. */

@@ -18,8 +18,10 @@ interface SupervisorRecord {
   readonly netns: string
   readonly pid: number
   readonly startTicks: number
-  /** Whether the supervisor collects the access log; absent if Shoal 0.1.0 started it. */
+  /** The supervisor collects the access log. Shoal 0.2.0 to 0.4.0 replace one without this. */
   readonly collectsLog?: true
+  /** Whether it counts requests; absent if a version before 0.5.0 started it. */
+  readonly countsRequests?: true
 }
 
 interface ProxySupervisorOptions {
@@ -67,7 +69,7 @@ export class ProxySupervisor {
     )
     // The supervisor sends one byte once it handles signals. The connection closes if it exits.
     const started = new Promise(resolve => control.on('error', resolve).once('data', resolve).once('close', resolve))
-    this.#record = { netns, pid, startTicks: processes.startTicks(pid) ?? 0, collectsLog: true }
+    this.#record = { netns, pid, startTicks: processes.startTicks(pid) ?? 0, collectsLog: true, countsRequests: true }
     await files.write({ [RECORD_FILE]: JSON.stringify(this.#record) })
     await started
   }
@@ -76,7 +78,7 @@ export class ProxySupervisor {
   async killOutdated(): Promise<void> {
     const { processes, clock } = this.#options
     const record = this.#record
-    if (record === undefined || record.collectsLog === true || !this.#isAlive(record)) return
+    if (record === undefined || record.countsRequests === true || !this.#isAlive(record)) return
     processes.kill(record.pid, SIGKILL)
     await poll(() => !this.#isAlive(record), { clock, intervalMs: POLL_MS, timeoutMs: STOP_TIMEOUT_MS })
   }

@@ -183,7 +183,7 @@ function toLogEntry(line: RawAccessLogLine, names: LogSources['names']): Omit<Ac
 }
 
 /** Address of the task that responded or was tried last; empty if there was none. */
-export function taskAddressOf({ via, task }: RawAccessLogLine): string {
+export function taskAddressOf({ via, task }: Pick<RawAccessLogLine, 'via' | 'task'>): string {
   return /^(.*[.:].*):\d+$/.exec(dashToEmpty(via) || task)?.[1] ?? ''
 }
 
@@ -203,9 +203,9 @@ export function statusOf({ status, end }: RawAccessLogLine): number {
 
 /** Whether the visitor left after waiting for a response. agent/monitor/request-counts.c has the same rule. */
 function isUnanswered(line: RawAccessLogLine): boolean {
-  const [probe = 0, requestMs = 0, , uploadBytes = 0] = line.counts ?? []
+  const [probe, requestMs = 0, , uploadBytes = 0] = line.counts ?? []
   const hasWaited = line.ms - Math.max(0, requestMs) >= UNANSWERED_AFTER_MS
-  return statusOf(line) === 0 && hasWaited && probe === 0 && uploadBytes < UPLOAD_BYTES_MIN
+  return statusOf(line) === 0 && hasWaited && probe !== '1' && uploadBytes < UPLOAD_BYTES_MIN
 }
 
 /** HAProxy's termination state (section 8.5 of its configuration manual) in words; empty for the normal end. */
