@@ -58,7 +58,10 @@ export interface CreateContainerRequest {
   readonly shallowReadOnly?: boolean
   /** Ids of layers to start from, bottom first, in place of an image: for steps of builds. */
   readonly layers?: readonly string[]
-  /** Variables that are written to no record, and are gone with this daemon: secrets of builds. */
+  /**
+   * Variables that are written to no file, and override those of `config`. They last as long as this daemon or the
+   * container's process; after both have ended, the container cannot start again.
+   */
   readonly secretEnv?: readonly string[]
 }
 

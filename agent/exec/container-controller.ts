@@ -3,6 +3,7 @@ import type { NextImages, Node, Task } from '../../src/api/generated/objects.ts'
 import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
+import { secretVariablesOf } from '../../src/api/swarm/secret-variables.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { ErrorCode } from '../../src/base/error-code.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
@@ -27,7 +28,7 @@ import type { NetworkProgrammer } from './network-programmer.ts'
 import { awaitPorts, notListening, PortCheck, type PortProbe } from './port-check.ts'
 import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
-import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
+import { taskSecrets, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
 import type { VolumeGate } from './feature-hooks.ts'
 import type { StartLimiter } from '../engine/start-limiter.ts'
 
@@ -70,6 +71,8 @@ export class ContainerController implements Controller {
   #healthOutput: string | undefined
   /** Known not to have run, so a new container would repeat nothing. */
   #isUnstarted = false
+  /** False for a container from an earlier daemon. */
+  #hasCreated = false
 
   /** @param adjust changes the request for each container that is created */
   constructor(task: Task, around: ContainerSurroundings, adjust = (request: CreateContainerRequest) => request) {
@@ -89,17 +92,23 @@ export class ContainerController implements Controller {
   async prepare(signal: AbortSignal): Promise<void> {
     if ((await this.#find()) !== undefined) return
     checkNetworks(this.#task, this.#around.networks)
-    const files = taskFiles(this.#task, this.#around.secrets, taskContext(this.#task, this.#around.node()))
+    const { files, secretEnv } = taskSecrets(
+      this.#task,
+      this.#around.secrets,
+      taskContext(this.#task, this.#around.node()),
+    )
     const failure = await this.#around.images?.bring(this.#task, signal)
     signal.throwIfAborted()
     await this.#gate?.prepare(this.#task, volumeLabelsOf(this.#task, this.#around.node()), signal)
     const paths = await this.#around.files.write(this.#task.id, files)
     const mounts = files.map((file, i) => ({ source: paths[i] ?? '', target: file.target }))
-    await this.#around.turns.run(() => this.#create(mounts, failure), signal)
+    await this.#around.turns.run(() => this.#create(mounts, secretEnv, failure), signal)
+    this.#hasCreated = true
     this.#isUnstarted = true
   }
 
   async start(signal: AbortSignal, clients: TaskClients): Promise<void> {
+    await this.#removeIfVariablesAreGone()
     // A prune removes containers that wait for their start.
     if (this.#isUnstarted) await this.prepare(signal)
     this.#isUnstarted = false
@@ -206,13 +215,24 @@ export class ContainerController implements Controller {
     return this.#task.annotations?.name ?? this.#task.id
   }
 
+  /** A container that has not started loses its secret variables with the daemon, so it is created again. */
+  async #removeIfVariablesAreGone(): Promise<void> {
+    if (this.#hasCreated || secretVariablesOf(this.#task.spec?.container).length === 0) return
+    const container = await this.#find()
+    if (container === undefined || !hasNeverStarted(container)) return
+    await this.remove()
+    this.#isUnstarted = true
+  }
+
   async #create(
     files: readonly { readonly source: string; readonly target: string }[],
+    secretEnv: readonly string[],
     failure: PullFailure | undefined,
   ): Promise<void> {
     const { engine, node } = this.#around
     try {
-      await engine.containers.create(this.#adjust(containerRequest(this.#task, taskContext(this.#task, node()), files)))
+      const request = containerRequest(this.#task, taskContext(this.#task, node()), files)
+      await engine.containers.create(this.#adjust({ ...request, secretEnv }))
     } catch (error) {
       // An earlier attempt has already created this task's container.
       if (hasCode(error, 'name-in-use') && (await this.#find()) !== undefined) return

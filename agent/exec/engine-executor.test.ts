@@ -330,6 +330,34 @@ test('a task waits for its secrets and configs, which are read-only files until 
   assert.equal(written.size, 0)
 })
 
+test('a secret variable reaches the engine and templates without its last line end, also after a restart', async () => {
+  const { fake, executor, written } = world()
+  const needy = task({
+    secrets: [{ secretId: 'x1', secretName: 'pw', file: { name: 'env:PASSWORD', uid: 'variable' } }],
+    configs: [{ configId: 'c1', configName: 'conf', file: { name: 'conf' } }],
+  })
+  const secret = make('Secret', { id: 'x1', spec: { data: Buffer.from('\ufeffa {{b}}\n\r\n') } })
+  const template = { data: Buffer.from('{{env "PASSWORD"}}'), templating: { name: 'golang' } }
+  executor.provide({ kind: 'secret', value: secret })
+  executor.provide({ kind: 'config', value: make('Config', { id: 'c1', spec: template }) })
+  await executor.createController(needy).prepare(idle())
+  const first = fake.container(NAME)
+  assert.deepEqual([first.request.secretEnv, first.request.config.Env], [['PASSWORD=a {{b}}\n'], []])
+  assert.deepEqual(
+    written.get('t1')?.map(({ data }) => Buffer.from(data).toString()),
+    ['a {{b}}\n'],
+  )
+
+  // The next daemon finds a container that has not started, and has no secrets until a manager sends them.
+  const restarted = executor.createController(needy)
+  executor.withdraw({ kind: 'secret', id: 'x1' })
+  await assert.rejects(restarted.start(idle(), alone), { code: 'dependency-missing' })
+  executor.provide({ kind: 'secret', value: secret })
+  await restarted.start(idle(), alone)
+  assert.notEqual(fake.container(NAME), first)
+  assert.deepEqual(fake.container(NAME).request.secretEnv, first.request.secretEnv)
+})
+
 test('a task waits for its overlay, which is retried until it works and removed after its last task', async () => {
   const { clock, fake, executor } = world()
   const controller = executor.createController(

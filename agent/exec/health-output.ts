@@ -1,5 +1,5 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
-import { maskSecrets, secretValues } from '../../src/api/swarm/mask-secrets.ts'
+import { maskSecrets, secretValues } from '../../src/api/engine/mask-secrets.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { plainOutput } from '../../src/base/text/printable.ts'
 import type { TaskSecretSource } from './task-files.ts'

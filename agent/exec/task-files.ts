@@ -1,8 +1,9 @@
 import type { Config, Secret, Task } from '../../src/api/generated/objects.ts'
-import type { FileTarget } from '../../src/api/generated/specs.ts'
+import type { FileTarget, SecretReference } from '../../src/api/generated/specs.ts'
 import type { TemplateContext } from '../../src/api/swarm/template.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { expandPayload } from '../../src/api/swarm/payload-template.ts'
+import { secretVariablesOf, variableOf, variableValue } from '../../src/api/swarm/secret-variables.ts'
 
 /** A secret or config, as a file in a container. */
 export interface TaskFile {
@@ -28,30 +29,35 @@ export interface TaskSecretSource {
 }
 
 /**
- * Files for the task's secrets and configs, with templates expanded.
+ * The task's secrets and configs, with templates expanded: files, and variables as NAME=value.
  * @throws ShoalError `dependency-missing` (unavailable) until all have arrived from a manager, and those of
- * expandPayload()
+ * expandPayload() and variableValue()
  */
-export function taskFiles(task: Task, source: TaskSecretSource, context: TemplateContext): readonly TaskFile[] {
+export function taskSecrets(
+  task: Task,
+  source: TaskSecretSource,
+  context: TemplateContext,
+): { readonly files: readonly TaskFile[]; readonly secretEnv: readonly string[] } {
   const container = task.spec?.container
-  const secrets = (container?.secrets ?? []).map(ref => ({
-    ref,
-    // A secret from a plugin for this task alone has both ids.
-    spec: (
-      source.secret(`${ref.secretId}.${task.id}`) ??
-      source.secret(ref.secretId) ??
-      missing('secret', ref.secretName)
-    ).spec,
-  }))
+  // A secret from a plugin for this task alone has both ids.
+  const specOf = ({ secretId, secretName }: SecretReference): Secret['spec'] =>
+    (source.secret(`${secretId}.${task.id}`) ?? source.secret(secretId) ?? missing('secret', secretName)).spec
+  const secrets = (container?.secrets ?? [])
+    .filter(ref => variableOf(ref) === undefined)
+    .map(ref => ({ ref, spec: specOf(ref) }))
   const configs = (container?.configs ?? [])
     .filter(ref => !ref.runtime && ref.file !== undefined)
     .map(ref => ({ ref, spec: (source.config(ref.configId) ?? missing('config', ref.configName)).spec }))
-  const granted = {
-    secrets: dataByTarget(secrets),
-    configs: dataByTarget(configs),
-    variables: container?.env ?? [],
-  }
-  return [
+  const plain = { secrets: dataByTarget(secrets), configs: dataByTarget(configs), variables: container?.env ?? [] }
+  const values = secretVariablesOf(container).map(
+    ref =>
+      [
+        ref.variable,
+        variableValue(ref, expandPayload(`secret ${ref.secretName}`, specOf(ref), plain, context)),
+      ] as const,
+  )
+  const granted = { ...plain, secretVariables: new Map(values) }
+  const files = [
     ...secrets.map(({ ref, spec }) =>
       fileOf(
         ref.file,
@@ -67,6 +73,7 @@ export function taskFiles(task: Task, source: TaskSecretSource, context: Templat
       ),
     ),
   ]
+  return { files, secretEnv: values.map(([name, value]) => `${name}=${value}`) }
 }
 
 function dataByTarget(

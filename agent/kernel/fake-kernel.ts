@@ -12,6 +12,7 @@ import type {
   KernelHost,
   KernelMounts,
   KernelProcesses,
+  MemoryFile,
   OverlayMount,
   RunOptions,
   RunResult,
@@ -193,6 +194,11 @@ export class FakeProcesses implements KernelProcesses {
   raisePriority(): void {}
 
   findProgram(): undefined {}
+  readParentsMemoryFile(): undefined {}
+
+  memoryFile(): MemoryFile {
+    return { fd: -1, path: '/dev/null', [Symbol.dispose]: () => {} }
+  }
 
   sealProgram(name: string): string {
     return name

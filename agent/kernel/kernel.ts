@@ -123,6 +123,13 @@ export interface RunOptions {
   readonly onSpawn?: (pid: number) => void
 }
 
+/** A file in anonymous memory. It ends with its last descriptor. */
+export interface MemoryFile extends Disposable {
+  readonly fd: number
+  /** Where other processes of root open it, until disposal. */
+  readonly path: string
+}
+
 export interface KernelProcesses {
   /** Path of the file that a program of this name is run from; undefined if there is none. */
   findProgram(name: string): string | undefined
@@ -133,6 +140,10 @@ export interface KernelProcesses {
    * @throws `spawn-failed` if the program does not exist
    */
   sealProgram(name: string): string
+  /** @throws `spawn-failed` */
+  memoryFile(name: string, text: string): MemoryFile
+  /** The text of the memory file of this name that a process's parent holds; undefined without one. */
+  readParentsMemoryFile(pid: number, name: string): string | undefined
   /**
    * Starts a process in its own session, which outlives this process. Its descriptor 3 is connected to `control`, and
    * stderr goes to a file.

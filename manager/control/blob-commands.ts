@@ -14,6 +14,7 @@ import { checkNewUsers } from './check-proxy-load.ts'
 import { refuseSecretOfVolume } from './cluster-volume-commands.ts'
 import { findObject } from '../store/find-object.ts'
 import { updateBlob } from './update-blob.ts'
+import { checkNewValue } from './check-secret-variables.ts'
 
 /** Creates a secret. Secrets and configs are names with versioned data; a service uses one version. */
 export function createSecret(tx: StoreTx, id: string, spec: SecretSpec): void {
@@ -38,7 +39,10 @@ export function updateSecret(tx: StoreTx, request: UpdateObjectRequest, newId: s
   const id = updateBlob(tx, {
     kind: 'secret',
     asked: request.spec?.secret,
-    validate: validateSecretSpec,
+    validate: spec => {
+      validateSecretSpec(spec)
+      checkNewValue(tx, spec)
+    },
     request,
     newId,
   })

@@ -17,6 +17,7 @@ import { checkService } from './check-service.ts'
 import { checkPowers } from './host-settings.ts'
 import { refuseImpossible } from './refuse-impossible.ts'
 import { sharingProblemsOf } from './volume-sharing.ts'
+import { checkSecretVariables } from './check-secret-variables.ts'
 
 /**
  * Validates a service's new spec against the cluster, whichever operation sets it.
@@ -39,6 +40,7 @@ export function checkSpec(
   checkPowers(view, spec, before?.spec)
   checkLabelVersions(view, spec, before?.spec)
   checkSidecarVersions(view, spec, before?.spec)
+  checkSecretVariables(view, spec, before?.spec)
   return checked
 }
 

@@ -51,6 +51,7 @@ import { withSameSpec } from './same-spec.ts'
 import { createService, removeService, updateService } from './service-commands.ts'
 import { serviceStatusOf } from './service-statuses.ts'
 import { watchObjects } from './watch-objects.ts'
+import { refuseUnresolved } from './check-secret-variables.ts'
 
 /** Operations on the raft group that control needs. */
 export interface ControlMembership extends ManagerMembership {
@@ -122,6 +123,7 @@ export class ControlService {
     if (spec.service !== undefined) {
       const { service } = spec
       const stack = stackOf(service.annotations)
+      refuseUnresolved(service)
       keepingProtection(tx, this.#routes, () => createService(tx, id, service, nowMs, this.#routes), { stack })
       refuseWaitingForItself(tx, findObject(tx, 'service', id))
       refuseBadSharing(tx, id)
@@ -179,6 +181,7 @@ export class ControlService {
           const { id } = service
           const known = sharingProblems(tx, id)
           const asked = request.spec?.service
+          if (!request.rollback) refuseUnresolved(asked, service.spec)
           const spec = asked === undefined ? request.spec : { service: adjustedSpec(tx, asked, service) }
           isChanged = endingRevision(tx, service, nowMs, () =>
             updateService(tx, { ...request, spec }, nowMs, this.#routes),

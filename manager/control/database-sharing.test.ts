@@ -85,6 +85,10 @@ test('a changed first-start variable or its secret gets a warning without the va
     env: ['POSTGRES_PASSWORD_FILE=/run/secrets/pw'],
     secrets: [{ secretId, file: { name: 'pw' } }],
   })
+  const variable = (secretId: string) => ({
+    secrets: [{ secretId, file: { name: 'env:POSTGRES_PASSWORD', uid: 'variable' } }],
+  })
+  assert.match(warnings(variable('1'), variable('2')), /reads POSTGRES_PASSWORD only/)
   assert.match(
     warnings(password('1'), password('2')),
     /^PostgreSQL reads POSTGRES_PASSWORD only at its first start\D*$/,

@@ -12,6 +12,7 @@ import { GROUP_PREFIX } from '../../src/api/swarm/validate-cluster-volume.ts'
 import { databaseOfSpec, dataMountsOf, pinnedHosts, type DataMount } from '../../src/api/swarm/volume/data-mounts.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { allowsSeveralWriters, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
+import { secretVariablesOf } from '../../src/api/swarm/secret-variables.ts'
 import { memoize } from '../../src/base/memoize.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { findDependencies } from '../start-order/dependencies.ts'
@@ -103,13 +104,14 @@ export function firstStartWarnings(view: StoreView, before: Service, service: Se
 }
 
 /**
- * The environment variables that a database reads only at its first start, by name. One that names a secret's file has
- * the secret's version as its value.
+ * The environment variables that a database reads only at its first start, by name. One that is a secret, or names a
+ * secret's file, has the secret's version as its value.
  */
 function firstStartSettings(service: Service): ReadonlyMap<string, string> {
   const { env = [], secrets = [] } = containerOf(service) ?? {}
+  const variables = secretVariablesOf(containerOf(service)).map(({ variable, secretId }) => `${variable}=${secretId}`)
   return new Map(
-    env.flatMap(entry => {
+    [...env, ...variables].flatMap(entry => {
       const [name = '', value = ''] = entry.split(/=(.*)/s)
       const secret = secrets.find(({ file }) => [file?.name, `/run/secrets/${file?.name}`].includes(value))
       return isFirstStartVariable(name) ? [[name, secret?.secretId ?? value] as const] : []

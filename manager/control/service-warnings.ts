@@ -17,6 +17,7 @@ import { oldValuesIn, wouldRunAgain } from './blob-values.ts'
 import { firstStartWarnings } from './database-sharing.ts'
 import { httpWarnings } from './http-warnings.ts'
 import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
+import { unresolvedVariables } from './check-secret-variables.ts'
 
 /** Warns of surprising behaviour of a new or changed service. Most warnings are skipped if they applied before. */
 export function serviceWarnings(
@@ -39,6 +40,7 @@ export function serviceWarnings(
       ...warnings,
       ...changes,
       ...oldValueWarnings(view, service),
+      ...unresolvedVariables(service.spec),
       ...splitGroupWarnings(view, service),
       ...httpWarnings(view, service, routeCache, nowMs),
     ]),

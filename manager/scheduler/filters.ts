@@ -1,5 +1,5 @@
 import { normalizeArchitecture } from '../../src/api/swarm/task-images.ts'
-import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
+import { supports, versionNeeded, type Ability } from '../../src/api/swarm/capability.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { gpuDemandOf } from '../../src/api/swarm/host/gpus.ts'
 import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../src/api/swarm/host/host-powers.ts'
@@ -7,6 +7,7 @@ import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
 import type { Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { Platform } from '../../src/api/generated/specs.ts'
 import { CONSTRAINTS_NOT_SATISFIED, INSUFFICIENT_RESOURCES } from '../../src/api/swarm/status-messages.ts'
+import { secretVariablesOf } from '../../src/api/swarm/secret-variables.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { clusterVolumeFilter } from './cluster-volume-filter.ts'
 import { hostPortsOf } from './host-ports.ts'
@@ -33,7 +34,10 @@ export function createFilters(given: Task, surroundings: Surroundings): readonly
     constraintFilter(task),
     platformFilter(task),
     powerFilter(task),
-    sidecarFilter(task),
+    ownersOf(task.spec, task.serviceAnnotations).length > 0 ? versionFilter('sidecars', 'service-groups') : undefined,
+    secretVariablesOf(task.spec?.container).length > 0
+      ? versionFilter('secret variables', 'secret-variables')
+      : undefined,
     // Late, so that a disk is blamed only on nodes that would do with room.
     diskFilter(),
     nearlyFullFilter(),
@@ -174,12 +178,11 @@ function powerFilter(task: Task): Filter | undefined {
   }
 }
 
-function sidecarFilter(task: Task): Filter | undefined {
-  if (ownersOf(task.spec, task.serviceAnnotations).length === 0) return undefined
-  const reason = `sidecars need ${versionNeeded('service-groups')}`
+function versionFilter(what: string, ability: Ability): Filter {
+  const reason = `${what} need ${versionNeeded(ability)}`
   return {
     name: 'version',
-    isFit: ({ node }) => supports(node, 'service-groups'),
+    isFit: ({ node }) => supports(node, ability),
     explain: onNodes(`${reason}, which is not on`),
     lacks: () => [{ reason }],
   }

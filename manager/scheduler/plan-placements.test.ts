@@ -420,3 +420,12 @@ test('a pending task with desired state shutdown is shut down', async () => {
   const plan = planPlacements(await viewOf(node('a'), task('p1', {}, { desiredState: 'shutdown' })), NOW_MS)
   assert.deepEqual(plan.placements, [{ kind: 'shut-down', taskId: 'p1' }])
 })
+
+test('a task with a secret variable goes to no older node', async () => {
+  const secrets = [{ secretId: 'x', secretName: 'pw', file: { name: 'env:PASSWORD', uid: 'variable' } }]
+  const view = await viewOf(node('old', { description: { capability: 9 } }), task('t', { container: { secrets } }))
+  assert.match(
+    JSON.stringify(planPlacements(view, NOW_MS)),
+    /secret variables need Shoal 0.5.0 or later, which is not on 1 node/,
+  )
+})

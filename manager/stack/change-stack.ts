@@ -3,6 +3,7 @@ import type { AddressCheck, StackRevision } from '../../src/api/generated/object
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/generated/stacks.ts'
 import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
+import { missingSecretText, secretVariablesOf } from '../../src/api/swarm/secret-variables.ts'
 import { confine } from '../control/deployer/confine.ts'
 import { contentInUse, isSameRevision } from '../control/revision-content.ts'
 import { blamedService, endedRevision, replacedRevision, revisionState } from '../control/revision-outcome.ts'
@@ -149,6 +150,9 @@ function refuseMissingBlobs(view: StoreView, content: StackContent): void {
     content[`${kind}s`].some(spec => nameOf({ spec }).toLowerCase() === name.toLowerCase())
   for (const spec of content.services) {
     const { secrets = [], configs = [] } = spec.task?.container ?? {}
+    for (const { variable, secretId, secretName } of secretVariablesOf(spec.task?.container))
+      if (secretId === '' && !exists('secret', secretName))
+        throw invalidSpec(`service ${nameOf({ spec })}: ${missingSecretText(variable, secretName)}`)
     const references = [
       ...secrets.map(({ secretId, secretName }) => ['secret', secretId, secretName] as const),
       ...configs.map(({ configId, configName }) => ['config', configId, configName] as const),

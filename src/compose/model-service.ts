@@ -10,6 +10,7 @@ import type {
   Texts,
   UlimitModel,
 } from './model-parts.ts'
+import { secretNamedBy } from '../api/engine/secret-address.ts'
 
 /**
  * A service. `extends`, `env_file`, `label_file` and `profiles` are missing, because the loader resolves them. Empty
@@ -293,4 +294,16 @@ export interface DevelopModel {
     readonly initial_sync?: boolean
     readonly exec?: HookModel
   }[]
+}
+
+/** The variables that are `secret://SOURCE`, sorted by name. */
+export function secretVariablesIn({
+  environment = {},
+}: Pick<ServiceModel, 'environment'>): readonly { variable: string; source: string }[] {
+  return Object.keys(environment)
+    .sort()
+    .flatMap(variable => {
+      const source = secretNamedBy(environment[variable])
+      return source === undefined ? [] : { variable, source }
+    })
 }

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -12,6 +12,7 @@ import { joinFile, type JoinedContainer } from './join-file.ts'
 import { serializeSpec, type OciProcess, type OciSpec } from './oci-spec.ts'
 import type { OciRuntime, OciRuntimes } from './oci-runtime.ts'
 import { runtimeFailure } from './runtime-error.ts'
+import { fileToHold, linkToMemory, removeFromCopy, withoutVariables } from './secret-env.ts'
 import { Trash } from './trash.ts'
 
 export interface StdioOptions {
@@ -39,7 +40,7 @@ export interface LaunchOptions extends StdioOptions {
   /** Name of a runtime; unknown names select the standard one. */
   readonly runtime: string
   readonly spec: OciSpec
-  /** Variables of the process that no file has once it runs. */
+  /** Variables of the process that are written to no file. The monitor holds them while the process runs. */
   readonly secretEnv: readonly string[]
   readonly cgroupPath: string
   readonly log: LogTarget | undefined
@@ -51,6 +52,8 @@ export interface ExecOptions extends StdioOptions {
   readonly containerId: string
   readonly execId: string
   readonly process: OciProcess
+  /** Whether some of its variables must be written to no file. */
+  readonly hasSecrets: boolean
 }
 
 /** A process with its monitor. */
@@ -127,8 +130,10 @@ export class Launcher {
   }
   /** The spec that a container was launched with; undefined after forget(), or if a crash left it incomplete. */
   specOf(id: string): OciSpec | undefined {
+    const path = join(this.directory(id), 'config.json')
     try {
-      return JSON.parse(readFileSync(join(this.directory(id), 'config.json'), 'utf8')) as OciSpec
+      // A link is left from an interrupted start, and leads to the descriptor of a process that is gone.
+      return lstatSync(path).isFile() ? (JSON.parse(readFileSync(path, 'utf8')) as OciSpec) : undefined
     } catch {
       return undefined
     }
@@ -163,7 +168,24 @@ export class Launcher {
       filter === undefined
         ? options.spec
         : { ...options.spec, annotations: { ...options.spec.annotations, 'run.oci.seccomp_bpf_data': filter } }
-    writeFileSync(join(directory, 'config.json'), serializeSpec(spec))
+    const { processes } = this.#kernel
+    const { secretEnv } = options
+    const path = join(directory, 'config.json')
+    if (secretEnv.length === 0) {
+      writeFileSync(path, serializeSpec(spec))
+      return this.#runBundle(directory, runtime, options)
+    }
+    try {
+      using held = fileToHold(processes, secretEnv)
+      using _config = linkToMemory(processes, path, serializeSpec(spec))
+      return await this.#runBundle(directory, runtime, { ...options, keeps: [...options.keeps, held.fd] })
+    } finally {
+      removeFromCopy(join(this.#stateRoot(runtime), options.id, 'config.json'), secretEnv)
+      writeFileSync(path, serializeSpec(withoutVariables(spec, secretEnv)))
+    }
+  }
+
+  #runBundle(directory: string, runtime: OciRuntime, options: LaunchOptions): Promise<Launched> {
     const { log } = options
     const oom = this.#kernel.cgroups.filePath(
       options.cgroupPath,
@@ -171,7 +193,7 @@ export class Launcher {
       this.#kernel.cgroups.version === 1 ? 'memory.oom_control' : 'memory.events',
     )
     // The pid file needs an absolute path: crun changes its directory when it creates devices in a user namespace.
-    const launched = await this.#spawn(
+    return this.#spawn(
       runtime,
       directory,
       options,
@@ -204,21 +226,22 @@ export class Launcher {
       options.spec.process.args[0] ?? '',
       options.keeps,
     )
-    if (options.secretEnv.length > 0)
-      for (const folder of [directory, join(this.#stateRoot(runtime), options.id)])
-        removeVariables(join(folder, 'config.json'), options.secretEnv)
-    return launched
   }
 
   /** @throws `runtime-failed` */
   async exec(options: ExecOptions): Promise<Launched> {
     const directory = join(this.directory(options.containerId), options.execId.slice(0, ID_LENGTH))
     await makeDirectory(directory, 0o700)
-    writeFileSync(join(directory, 'process.json'), serializeSpec(options.process))
+    const write = (name: string, text: string): Disposable | undefined => {
+      if (options.hasSecrets) return linkToMemory(this.#kernel.processes, join(directory, name), text)
+      writeFileSync(join(directory, name), text, { mode: 0o600 })
+      return undefined
+    }
+    using _process = write('process.json', serializeSpec(options.process))
     const runtime = this.#runtimeOf(options.containerId)
     const container = options.owner === undefined ? this.#joinable(runtime, options.containerId) : undefined
     const joining = container === undefined ? undefined : joinFile(container, options.process)
-    if (joining !== undefined) writeFileSync(join(directory, 'join'), joining, { mode: 0o600 })
+    using _join = joining === undefined ? undefined : write('join', joining)
     const args = [
       'exec',
       '--detach',
@@ -229,7 +252,7 @@ export class Launcher {
       'pid',
       options.containerId,
     ]
-    return this.#spawn(
+    return await this.#spawn(
       runtime,
       directory,
       options,
@@ -483,12 +506,4 @@ export class RuntimeFailed extends Error {
 
 function readText(path: string): string {
   return existsSync(path) ? readFileSync(path, 'utf8') : ''
-}
-
-/** Rewrites a configuration of a running container, if it is there: runtimes keep copies. */
-function removeVariables(path: string, variables: readonly string[]): void {
-  if (!existsSync(path)) return
-  const spec = JSON.parse(readFileSync(path, 'utf8')) as OciSpec
-  const env = spec.process.env.filter(variable => !variables.includes(variable))
-  writeFileSync(path, serializeSpec({ ...spec, process: { ...spec.process, env } }))
 }

@@ -1,5 +1,16 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
-import { accessSync, closeSync, constants, fstatSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  accessSync,
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { connect, Socket } from 'node:net'
 import { isAbsolute, join } from 'node:path'
 import { Readable, type Duplex } from 'node:stream'
@@ -8,7 +19,15 @@ import { descriptorOf } from '../../../src/base/descriptors.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { parseProcStat } from '../../../src/base/text/proc-stat.ts'
 import { howToInstall, isHostProgram } from '../host-programs.ts'
-import type { DatagramSender, HeldPath, KernelProcesses, RunOptions, RunResult, SpawnedMonitor } from '../kernel.ts'
+import type {
+  DatagramSender,
+  HeldPath,
+  KernelProcesses,
+  MemoryFile,
+  RunOptions,
+  RunResult,
+  SpawnedMonitor,
+} from '../kernel.ts'
 import { connectDatagram } from './datagram-sender.ts'
 import { errnoError, type Libc } from './libc.ts'
 import { preferShortTurns, raisePriority } from './cpu-scheduling.ts'
@@ -67,6 +86,24 @@ export class LinuxProcesses implements KernelProcesses {
     const copy = `/proc/${process.pid}/fd/${fd}`
     this.#sealed.set(name, { version, copy })
     return copy
+  }
+
+  memoryFile(name: string, text: string): MemoryFile {
+    const fd = this.#libc.memfdCreate(name, MFD_CLOEXEC_SEALABLE)
+    if (fd < 0) throw errnoError('resource-exhausted', 'spawn-failed', 'cannot make a memory file', this.#libc.errno())
+    writeFileSync(fd, text)
+    return { fd, path: `/proc/${process.pid}/fd/${fd}`, [Symbol.dispose]: () => closeSync(fd) }
+  }
+
+  readParentsMemoryFile(pid: number, name: string): string | undefined {
+    try {
+      const folder = `/proc/${parseProcStat(readFileSync(`/proc/${pid}/stat`, 'utf8')).parent}/fd`
+      const fd = readdirSync(folder).find(each => linkTarget(join(folder, each)) === `/memfd:${name} (deleted)`)
+      return fd === undefined ? undefined : readFileSync(join(folder, fd), 'utf8')
+    } catch (error) {
+      if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined // It has ended.
+      throw error
+    }
   }
 
   preferShortTurns(pid: number): void {
@@ -288,5 +325,13 @@ async function feed(input: AsyncIterable<Uint8Array>, sink: NodeJS.WritableStrea
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code !== 'EPIPE' && code !== 'ERR_STREAM_PREMATURE_CLOSE' && code !== 'ERR_STREAM_DESTROYED') throw error
+  }
+}
+
+function linkTarget(path: string): string | undefined {
+  try {
+    return readlinkSync(path)
+  } catch {
+    return undefined // The descriptor was closed meanwhile.
   }
 }

@@ -44,6 +44,7 @@ const CAPABILITIES = [
       'service-groups',
       'restore-plans',
       'diagnosis',
+      'secret-variables',
     ],
   },
 ] as const

@@ -11,6 +11,8 @@ export interface Granted {
   readonly configs: ReadonlyMap<string, Uint8Array>
   /** NAME=value */
   readonly variables: readonly string[]
+  /** Values by name. Unlike those of `variables`, they are no templates. */
+  readonly secretVariables?: ReadonlyMap<string, string>
 }
 
 type Spec = Pick<SecretSpec | ConfigSpec, 'data' | 'templating'>
@@ -72,7 +74,11 @@ function functionsOf(granted: Granted, context: TemplateContext): TemplateFuncti
   return {
     secret: { parameters: ['string'], call: file('secret', granted.secrets) },
     config: { parameters: ['string'], call: file('config', granted.configs) },
-    env: { parameters: ['string'], call: name => variable(name as string, granted.variables, context) },
+    env: {
+      parameters: ['string'],
+      call: name =>
+        granted.secretVariables?.get(name as string) ?? variable(name as string, granted.variables, context),
+    },
   }
 }
 

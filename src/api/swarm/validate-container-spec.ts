@@ -13,6 +13,7 @@ import type {
   Mount,
   SecretReference,
 } from '../generated/specs.ts'
+import { secretVariablesOf } from './secret-variables.ts'
 
 const MILLISECOND_NS = 1_000_000
 // The reference grammar of the image distribution specification, in the looseness that matters here:
@@ -32,6 +33,7 @@ export function validateContainerSpec(container: ContainerSpec | undefined, serv
   validateTemplates(container, service)
   validateReferences('secret', container.secrets)
   validateReferences('config', container.configs)
+  validateSecretVariables(container)
   validateHostSettings(
     container.host,
     [COMPOSE_SERVICE_LABEL, STACK_LABEL].every(label => service.labels?.[label]),
@@ -114,6 +116,16 @@ function validateReferences(
     if (other !== undefined)
       throw invalidSpec(`${kind} references '${other}' and '${name}' have a conflicting target: '${file.name}'`)
     names.set(file.name, name)
+  }
+}
+
+function validateSecretVariables(container: ContainerSpec): void {
+  for (const { variable, secretName } of secretVariablesOf(container)) {
+    if (!/^[^=\0]{1,1000}$/.test(variable)) throw invalidSpec(`invalid name of a secret variable: "${variable}"`)
+    if (container.env.some(entry => entry.split('=')[0] === variable))
+      throw invalidSpec(
+        `the variable ${variable} is the secret ${secretName}; to set it, add --secret-rm ${secretName}`,
+      )
   }
 }
 

@@ -4,6 +4,7 @@ export function parseProcStat(text: string) {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
   return {
     state: fields[0] ?? '',
+    parent: Number(fields[1]),
     session: Number(fields[3]),
     foregroundGroup: Number(fields[5]),
     flags: Number(fields[6]),

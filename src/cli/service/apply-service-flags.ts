@@ -1,4 +1,9 @@
+import type { SecretReference } from '../../api/engine/swarm-json.ts'
 import { PAUSE_AFTER_LABEL } from '../../api/swarm/labels/update-labels.ts'
+import { secretNamedIn } from '../../api/engine/secret-address.ts'
+import { missingSecretText, variableOfJson, variableTarget } from '../../api/swarm/secret-variables.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { splitPair } from '../../base/text/parse-values.ts'
 import type { Flags } from '../command/flag.ts'
 import type { Input } from '../command/command.ts'
 import { badUsage } from '../command/parse.ts'
@@ -42,7 +47,7 @@ export async function applyServiceFlags(
     setPath(spec, `${CONTAINER}.Healthcheck`, { Test: ['NONE'] })
   }
   const variables = environmentOf(all('env-file'), [...all('env'), ...all('env-add')], source)
-  await changeList(spec, ENV_FLAG, { added: variables, removed: all('env-rm'), source })
+  await changeVariables(spec, { added: variables, removed: all('env-rm'), source })
   for (const flag of LIST_FLAGS) {
     const added = [...all(flag.name), ...all(`${flag.name}-add`)]
     await changeList(spec, flag, { added, removed: all(`${flag.name}-rm`), source })
@@ -64,6 +69,37 @@ interface Change {
   readonly added: readonly string[]
   readonly removed: readonly string[]
   readonly source: FlagSource
+}
+
+/** A variable is plain or a secret, and a new value of either kind replaces both. */
+async function changeVariables(spec: JsonObject, { added, removed, source }: Change): Promise<void> {
+  const nameOf = (entry: unknown): string => splitPair(String(entry))[0]
+  const before = (getPath(spec, `${CONTAINER}.Secrets`) ?? []) as readonly SecretReference[]
+  const secretNames = before.flatMap(reference => variableOfJson(reference) ?? [])
+  await changeList(spec, ENV_FLAG, { added, removed: removed.filter(name => !secretNames.includes(name)), source })
+  const entries = (getPath(spec, ENV_FLAG.path) ?? []) as readonly string[]
+  const secrets = entries.filter(entry => added.includes(entry) && secretNamedIn(entry) !== undefined)
+  const replaced = [...removed, ...added.map(nameOf)]
+  const kept = before.filter(reference => !replaced.some(name => name === variableOfJson(reference)))
+  if (secrets.length === 0 && kept.length === before.length) return
+  const references = await Promise.all(
+    secrets.map(entry => secretVariable(nameOf(entry), secretNamedIn(entry) ?? '', source)),
+  )
+  setPath(
+    spec,
+    ENV_FLAG.path,
+    entries.filter(entry => !secrets.includes(entry)),
+  )
+  setPath(spec, `${CONTAINER}.Secrets`, [...kept, ...references])
+}
+
+async function secretVariable(variable: string, name: string, { lookup }: FlagSource): Promise<SecretReference> {
+  try {
+    return { File: variableTarget(variable), SecretID: await lookup('secret', name), SecretName: name }
+  } catch (cause) {
+    if (!hasCode(cause, 'no-such-object')) throw cause
+    throw new ShoalError('not-found', 'no-such-object', missingSecretText(variable, name), { cause })
+  }
 }
 
 async function changeList(spec: JsonObject, flag: ListFlag, { added, removed, source }: Change): Promise<void> {

@@ -242,7 +242,7 @@ export const ENV_FLAG: ListFlag = {
   value: 'list',
   short: 'e',
   what: 'an environment variable',
-  form: ': NAME=VALUE, or NAME to pass on its value from here',
+  form: ': NAME=VALUE, NAME=secret://SECRET, or NAME to pass on its value from here',
   key: 'name',
   keyOf: item => splitPair(String(item))[0],
 }

@@ -6,6 +6,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 import { checkBindSources } from '../container/check-bind-sources.ts'
 import { waitForConvergence } from '../output/convergence.ts'
 import type { FlagSource } from './apply-service-flags.ts'
+import { checkVariableSupport } from './check-variable-support.ts'
 import type { JsonObject } from './json-path.ts'
 
 export async function getService(context: CliContext, ref: string): Promise<Service> {
@@ -19,6 +20,7 @@ export async function createService(
   request: Pick<ApiRequest, 'headers'>,
 ): Promise<string> {
   await checkBindSources(context, mountsOf(spec))
+  await checkVariableSupport(context, [spec])
   const answer = await context.api().json('POST', '/services/create', { body: spec, ...request })
   printResponseWarnings(context, answer)
   return answer.ID
@@ -33,6 +35,7 @@ export async function updateService(
 ): Promise<void> {
   const added = mountsOf(spec).filter(({ Source }) => !mountsOf(Spec ?? {}).some(mount => mount.Source === Source))
   await checkBindSources(context, added)
+  await checkVariableSupport(context, [spec])
   const answer = await context.api().json('POST', `/services/${ID}/update`, {
     body: spec,
     query: { version: Version?.Index ?? 0, ...query },

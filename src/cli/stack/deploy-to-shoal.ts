@@ -10,6 +10,7 @@ import { announceBackup, backUpStack, withRestoreHint } from '../../features/clu
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { encodeCredentials } from '../registry/credential-store.ts'
 import { storedCredentials } from '../registry/pull-image.ts'
+import { checkVariableSupport } from '../service/check-variable-support.ts'
 import { checkServicePorts, confirmPorts } from '../swarm/confirm-ports.ts'
 import { awaitDeployment, type AwaitOptions } from './await-deployment.ts'
 import { withAddressCause } from './read-addresses.ts'
@@ -143,6 +144,7 @@ async function deployBody(
   request: StackRequest,
   { prune, withRegistryAuth, planId }: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'>,
 ): Promise<StackDeployRequest> {
+  await checkVariableSupport(context, request.Services ?? [])
   const auths: Record<string, string> = {}
   for (const { Name = '', TaskTemplate } of withRegistryAuth ? (request.Services ?? []) : []) {
     const credentials = await storedCredentials(context, TaskTemplate?.ContainerSpec?.Image ?? '')

@@ -7,6 +7,7 @@ import { isNewerTag } from '../../api/swarm/labels/version-tags.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
+import { asWritten } from '../../api/swarm/secret-variables.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { splitPair } from '../../base/text/parse-values.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
@@ -367,5 +368,5 @@ async function interruptedServices(
 }
 
 function variablesOf(spec: ServiceSpec | undefined | null): ReadonlyMap<string, string | undefined> {
-  return new Map((spec?.TaskTemplate?.ContainerSpec?.Env ?? []).map(splitPair))
+  return new Map((asWritten(spec?.TaskTemplate?.ContainerSpec).Env ?? []).map(splitPair))
 }

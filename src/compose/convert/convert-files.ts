@@ -1,9 +1,11 @@
 import type { ConfigReference, ConfigSpec, SecretReference, SecretSpec } from '../../api/engine/swarm-json.ts'
+import { isLiteralAddress, literalAddress, secretNamedBy } from '../../api/engine/secret-address.ts'
+import { variableTarget } from '../../api/swarm/secret-variables.ts'
 import { encodingWarning } from '../../base/text/decode-text.ts'
 import type { ConfigModel, SecretModel } from '../model.ts'
 import { isGitCrypt } from '../git-crypt.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
-import type { ServiceModel } from '../model-service.ts'
+import { secretVariablesIn, type ServiceModel } from '../model-service.ts'
 import { decryptedLabel } from './decrypted-fields.ts'
 import { faultAt, keyText, nameOf, placeText, withNamespace, type Scope } from './scope.ts'
 
@@ -67,7 +69,39 @@ export function secretReferences(
     .map((reference, at) => resolve(scope, ['services', name, 'secrets', at], 'secrets', reference))
     .map(({ fullName, File }) => ({ SecretName: fullName, File }))
     .sort((a, b) => compare(a.SecretName, b.SecretName))
-  return references.length === 0 ? undefined : references
+  const all = [...references, ...variableReferences(scope, name, service)]
+  return all.length === 0 ? undefined : all
+}
+
+/** A variable `secret://NAME` names a secret of the file, or else one of the cluster. */
+function variableReferences(scope: Scope, name: string, service: ServiceModel): readonly SecretReference[] {
+  const { secrets } = scope.model
+  return secretVariablesIn(service).map(({ variable, source }) => {
+    if (!scope.isShoal)
+      throw faultAt(
+        scope,
+        ['services', name, 'environment', variable],
+        `Docker's managers have no secret variables; for the text itself, write ${literalAddress(source)}`,
+      )
+    const SecretName = Object.hasOwn(secrets, source) ? nameOf(scope, source, secrets[source]) : source
+    return { SecretName, File: variableTarget(variable) }
+  })
+}
+
+/** Warns where `secret://NAME` stays text, as after `${PASSWORD}` in a URL or a command. */
+export function plainAddressWarnings({ model }: Scope): readonly string[] {
+  return Object.entries(model.services).flatMap(([name, service]) => {
+    const { environment = {}, command, entrypoint, healthcheck, post_start, pre_stop } = service
+    const others = Object.values(environment).filter(value => !secretNamedBy(value) && !isLiteralAddress(value ?? ''))
+    return Object.entries({ environment: others, command, entrypoint, healthcheck, post_start, pre_stop })
+      .filter(([, value]) => /\bsecret:\/\//.test(JSON.stringify(value ?? '')))
+      .map(([key]) => ['services', name, key])
+      .map(
+        path =>
+          `${placeText(model, path)}${keyText(path)}: secret://… stays plain text here; ` +
+          "it names a secret only as the whole value of a service's variable",
+      )
+  })
 }
 
 /** A config that is used as a credential spec goes to the runtime, not into the container's file system. */

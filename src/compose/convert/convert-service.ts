@@ -6,6 +6,7 @@ import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
 import { DEPENDS_ON_LABEL } from '../../api/swarm/labels/depends-on.ts'
 import { orReason } from '../../api/swarm/labels/label-values.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
+import { secretNamedBy } from '../../api/engine/secret-address.ts'
 import { ALL_CAPABILITIES, capabilityName } from '../capability-name.ts'
 import { HTTP_KEY, httpLabels, type HttpLabel, secretOf } from '../http-labels.ts'
 import type { TextMap } from '../model-parts.ts'
@@ -116,9 +117,11 @@ export function familiarImage(image: string): string {
   return withTag(image.replace(/^(?:index\.)?docker\.io\//, '').replace(/^library\/(?=[^/]+$)/, ''))
 }
 
-/** Sorted, so that reordering the file changes nothing. */
+/** The plain variables. Sorted, so that reordering the file changes nothing. */
 function environmentOf({ environment }: ServiceModel): readonly string[] | undefined {
-  const entries = Object.entries(environment ?? {}).map(([key, value]) => (value === null ? key : `${key}=${value}`))
+  const entries = Object.entries(environment ?? {})
+    .filter(([, value]) => secretNamedBy(value) === undefined)
+    .map(([key, value]) => (value === null ? key : `${key}=${value}`))
   return entries.length === 0 ? undefined : entries.sort()
 }
 

@@ -1,7 +1,7 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { StackModel } from '../model.ts'
 import { clusterVolumeWarnings, convertClusterVolumes } from './convert-cluster-volumes.ts'
-import { convertConfigs, convertSecrets, fileWarnings } from './convert-files.ts'
+import { convertConfigs, convertSecrets, fileWarnings, plainAddressWarnings } from './convert-files.ts'
 import { mountWarnings } from './convert-mounts.ts'
 import { convertNetworks } from './convert-networks.ts'
 import { convertService } from './convert-service.ts'
@@ -42,6 +42,7 @@ export function convertStack(scope: Scope): ConvertedStack {
       ...clusterVolumeWarnings(scope),
       ...mountWarnings(scope),
       ...fileWarnings(scope),
+      ...plainAddressWarnings(scope),
     ],
   }
 }

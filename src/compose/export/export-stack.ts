@@ -1,6 +1,8 @@
 import type { NetworkCreateRequest } from '../../api/engine/engine-json.ts'
 import type { ContainerSpec, SecretReference, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import { literalEntry } from '../../api/engine/secret-address.ts'
+import { asWritten } from '../../api/swarm/secret-variables.ts'
 import { familiarImage, IMAGE_LABEL } from '../convert/convert-service.ts'
 import type { StackModel } from '../model.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
@@ -53,7 +55,10 @@ export function exportStack({ name: stack, services, networks }: RunningStack): 
 
 function exportService(scope: ExportScope, name: string, spec: ServiceSpec): ServiceModel {
   const { Resources: resources, LogDriver: log, Placement: placement } = spec.TaskTemplate ?? {}
-  const container = spec.TaskTemplate?.ContainerSpec ?? {}
+  const stored = spec.TaskTemplate?.ContainerSpec
+  const container = asWritten({ ...stored, Env: stored?.Env?.map(literalEntry) }, secret =>
+    scope.secrets.add(secret, { external: true }),
+  )
   const host = exportHost(container.HostConfig ?? {})
   const implied = [name, ...(host?.container_name === undefined ? [] : [host.container_name])]
   // The platforms of a pinned image are the registry's, not the user's choice.

@@ -4,6 +4,7 @@ import { HTTP_KEY, httpLabels, secretOf } from '../http-labels.ts'
 import type { Texts } from '../model-parts.ts'
 import type { SecretModel, StackModel } from '../model.ts'
 import { Faults } from './faults.ts'
+import { secretVariablesIn } from '../model-service.ts'
 
 /** @returns the program's output. @throws ShoalError `secret-command-failed`, without that output */
 export type RunCommand = (argv: Texts, folder: string) => Promise<Uint8Array>
@@ -16,7 +17,12 @@ const [CR, LF] = [0x0d, 0x0a]
  * @throws ShoalError `bad-stack-file`
  */
 export async function withCommandSecrets(model: StackModel, folder: string, run?: RunCommand): Promise<StackModel> {
-  const references = Object.values(model.services).flatMap(each => [each.secrets ?? [], each.build?.secrets ?? []])
+  const references = Object.values(model.services).flatMap(each => [
+    each.secrets ?? [],
+    each.build?.secrets ?? [],
+    secretVariablesIn(each),
+    ...(each.pre_start ?? []).map(secretVariablesIn),
+  ])
   const routes = Object.values(model.services).flatMap(each => httpLabels(each[HTTP_KEY]))
   const used = new Set([...references.flat().map(({ source }) => source), ...routes.map(secretOf)])
   const faults = new Faults()

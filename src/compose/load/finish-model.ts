@@ -118,7 +118,9 @@ function finishService(scope: LoadScope, name: string, service: ServiceSource, c
         ? {}
         : { depends_on: places.withPositions(dependencies, places.of(rest.depends_on ?? {})) }),
       ...(labels === undefined ? {} : { labels }),
-      ...(environment === undefined ? {} : { environment }),
+      ...(environment && {
+        environment: scope.places.withPositions(environment, scope.places.of(service.environment ?? {})),
+      }),
     },
     keyPositions,
   )

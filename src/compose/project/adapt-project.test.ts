@@ -332,10 +332,10 @@ test('all problems come in one message', async () => {
   const said = await refusal(`
     services:
       a: {image: x, network_mode: 'container:b', volumes_from: ['container:z'], volumes: ['./a.conf:/a.conf']}
-      b: {image: x, environment: {PASSWORD: 'secret://db'}, cpus: 1, deploy: {resources: {limits: {cpus: '2'}}}}
+      b: {image: x, cpus: 1, deploy: {resources: {limits: {cpus: '2'}}}}
       c: {command: x}
     volumes: {v: {driver_opts: {type: none, o: bind, device: ./v}}}`)
-  const keys = ['network_mode', 'volumes_from[0]', 'volumes[0]', 'PASSWORD', 'cpus', 'services.c', 'device']
+  const keys = ['network_mode', 'volumes_from[0]', 'volumes[0]', 'cpus', 'services.c', 'device']
   assert.deepEqual(
     keys.filter(key => !said.includes(`${key}: `)),
     [],

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import { posix } from 'node:path'
 import { COMPOSE_SERVICE_LABEL } from '../../api/swarm/stack.ts'
+import { isLiteralAddress } from '../../api/engine/secret-address.ts'
 import { HTTP_KEY } from '../http-labels.ts'
 import { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
@@ -181,12 +182,15 @@ function hasHttpRoute(service: ServiceModel): boolean {
   return service[HTTP_KEY] !== undefined || Object.keys(service.deploy?.labels ?? {}).some(isHttpLabel)
 }
 
-/** Escapes `{{` in environment values, as Compose has no templates. Values using .Service, .Node or .Task are kept. */
+/**
+ * Escapes `{{` in environment values, as Compose has no templates. Values using .Service, .Node or .Task are kept, and
+ * so is the quoted address of a secret.
+ */
 function withLiteralBraces(service: ServiceModel): ServiceModel {
   const { environment } = service
   if (environment === undefined) return service
   const literal = (value: string | null): string | null =>
-    value === null || TASK_TEMPLATE.test(value) ? value : value.replaceAll('{{', '{{"{{"}}')
+    value === null || TASK_TEMPLATE.test(value) || isLiteralAddress(value) ? value : value.replaceAll('{{', '{{"{{"}}')
   const entries = Object.entries(environment).map(([name, value]) => [name, literal(value)] as const)
   return { ...service, environment: Object.fromEntries(entries) }
 }

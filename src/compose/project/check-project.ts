@@ -31,7 +31,6 @@ export function checkPortability(model: StackModel, root: string, cluster: Clust
     const reporter = reporterAt(model, faults, ['services', name])
     checkSidecar(model, service, reporter)
     for (const donor of donorsOf(service)) checkSharing(model, service, donor, 'volumes_from', reporter)
-    checkSecretReferences(service, reporter)
     if (cluster.localNode === undefined) checkPorts(service, reporter)
     if (cluster.nodeCount > 1) checkHostNetwork(service, reporter)
   }
@@ -78,18 +77,6 @@ function checkSharing(model: StackModel, service: ServiceModel, other: string, k
   if (isGlobal(service)) reporter.fault([key], `a global service cannot stay on the node of ${other}`)
   else if (!keepsImageVolumes(model.services[other] ?? {}))
     reporter.fault([key], `${other} has to run one container at a time: give it one replica, and no start-first`)
-}
-
-/** Refuses Uncloud's `secret://NAME` values. Shoal does not resolve them, so that text would become the password. */
-function checkSecretReferences({ environment = {} }: ServiceModel, reporter: Reporter): void {
-  for (const [variable, value] of Object.entries(environment)) {
-    const [, name] = /^secret:\/\/([\w.-]+)$/.exec(value ?? '') ?? []
-    if (name !== undefined)
-      reporter.fault(
-        ['environment', variable],
-        `secrets are files, not variables: add "secrets: [${name}]" to the service, and read /run/secrets/${name}`,
-      )
-  }
 }
 
 /** Unlike a published port, a port in the host's network is open on one node only. */

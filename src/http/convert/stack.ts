@@ -27,6 +27,7 @@ import type {
 } from '../../api/generated/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../api/generated/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/generated/stacks.ts'
+import { asWritten } from '../../api/swarm/secret-variables.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { adjustForVersion } from './adjust-for-version.ts'
 import { clusterVolumeSpecFromJson, clusterVolumeSpecToJson } from './cluster-volume.ts'
@@ -179,7 +180,11 @@ function shownChanges({ before, after }: StackChange): readonly StackFieldChange
 }
 
 function specToJson(spec: ObjectSpec | undefined): unknown {
-  if (spec?.service !== undefined) return { ...serviceSpecToJson(spec.service), Name: undefined }
+  if (spec?.service !== undefined) {
+    const json = serviceSpecToJson(spec.service)
+    const ContainerSpec = asWritten(json.TaskTemplate?.ContainerSpec)
+    return { ...json, Name: undefined, TaskTemplate: { ...json.TaskTemplate, ContainerSpec } }
+  }
   if (spec?.network !== undefined) return { ...networkRequestToJson(spec.network), Name: undefined }
   if (spec?.clustervolume !== undefined) return { ...clusterVolumeSpecToJson(spec.clustervolume), Name: undefined }
   if (spec?.secret !== undefined)

@@ -73,6 +73,25 @@ test('tasks wait for a volume driver until a node has it', async () => {
   )
 })
 
+test('a variable that is a secret outlasts an update by the docker CLI, which cannot send one itself', async () => {
+  writeFileSync(join(lab.folder, 'token'), 'abc\n')
+  await lab.ok(1, 'secret', 'create', 'token', join(lab.folder, 'token'))
+  const variables = ['-e', 'TOKEN=secret://token', '-e', 'TEXT={{"secret://token"}}']
+  const print = ['busybox', 'sh', '-c', 'echo "$TOKEN|$TEXT|$MORE"; exec sleep 1000']
+  const made = await lab.shoal(1, 'service', 'create', '-d', '--init', '--name', 'variable', ...variables, ...print)
+  assert.equal(made.status, 0, made.stderr)
+  await lab.ok(1, 'service', 'update', '-d', '--env-add', 'MORE=1', 'variable')
+  await eventually('the new task prints its variables', 30_000, async () =>
+    (await lab.ok(1, 'service', 'logs', '--raw', 'variable')).includes('abc|secret://token|1') ? true : undefined,
+  )
+  const refusal = async (...words: readonly string[]): Promise<string> => (await lab.docker(1, ...words)).stderr
+  assert.match(await refusal('secret', 'rm', 'token'), /in use/)
+  assert.match(await refusal('service', 'update', '-d', '--env-add', 'TOKEN=x', 'variable'), /--secret-rm token/)
+  assert.match(await refusal('service', 'create', '-d', ...variables, 'busybox'), /was sent as plain text/)
+  assert.match(await refusal('run', '--rm', ...variables, 'busybox', 'true'), /WARNING: TOKEN=secret:.* is plain text/)
+  await lab.ok(1, 'service', 'rm', 'variable')
+})
+
 test('a secret driver on the leading manager gives each task its own secret', async () => {
   await lab.ok(1, 'secret', 'create', '--driver', 'vault', '--label', 'path=db', 'given')
   const print = 'cat /run/secrets/given; echo; exec sleep 1000'

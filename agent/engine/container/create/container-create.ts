@@ -1,4 +1,5 @@
 import type { ContainerConfig, HostConfig, ImageConfig } from '../../../../src/api/engine/engine-json.ts'
+import { plainTextWarnings } from '../../../../src/api/engine/secret-address.ts'
 import { parseDetachKeys } from '../../../../src/base/detach-keys.ts'
 import { chooseCapabilities } from '../../runtime/capabilities.ts'
 import { MASKED_PATHS, READONLY_PATHS } from '../../runtime/oci-spec.ts'
@@ -188,6 +189,7 @@ export function validateCreate<T extends HostConfig>(
     warnings: [
       ...checked.warnings,
       ...ports,
+      ...(config.Env ?? []).flatMap(plainTextWarnings),
       ...missing.map(name => `This machine does not have ${name}; the container runs without it.`),
     ],
   }

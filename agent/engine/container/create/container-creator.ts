@@ -155,6 +155,7 @@ export class ContainerCreator {
         imageId: image.id,
         diffIds: image.diffIds,
         mounts,
+        ...((request.secretEnv ?? []).length > 0 && { hasSecretEnv: true }),
         state: NEW_STATE,
         restartCount: 0,
         stoppedByUser: false,

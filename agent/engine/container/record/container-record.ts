@@ -22,6 +22,8 @@ export interface ContainerRecord {
   /** The requested configuration merged with the image's. */
   readonly config: ContainerConfig
   readonly hostConfig: HostConfig
+  /** It was created with secret variables, which are only in memory. */
+  readonly hasSecretEnv?: boolean
   /** Target of an unfinished `docker update`, some of whose limits may already apply. */
   readonly updating?: HostConfig | undefined
   readonly endpoints: Readonly<Record<string, EndpointSettings>>

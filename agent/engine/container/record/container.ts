@@ -23,7 +23,7 @@ export class Container {
   cgroupPath: string | undefined
   /** The start in progress, from just before the cgroup appears until the record shows the outcome. */
   launching: Deferred<void> | undefined
-  /** Variables of its process that are written to no record: secrets of a build step. */
+  /** Variables of its processes that are written to no file: secrets of a task or of a build step. */
   secretEnv: readonly string[] = []
   /** Clients that attached before the start. */
   readonly waitingAttachments = new Set<AttachStream>()

@@ -92,6 +92,12 @@ export class ContainerProcesses {
   async start(container: Container, isolation: ProcessIsolation): Promise<Launched> {
     const { table, launcher, logs, kernel, architecture, deviceFolders } = this.#options
     const { record } = container
+    if (record.hasSecretEnv && container.secretEnv.length === 0)
+      throw new ShoalError(
+        'conflict',
+        'secret-variables-gone',
+        `the secret variables of container ${record.name} were only in memory; restart its service instead`,
+      )
     const log = await logs.prepare(container)
     this.#options.dockerFiles.add(container.id)
     container.cgroupPath = this.#newCgroupPath(container)
@@ -103,7 +109,8 @@ export class ContainerProcesses {
       cgroupPath: container.cgroupPath,
       initPath: launcher.monitorPath,
       pidOf: ref => runningPid(table, ref),
-      linkEnv: [...this.#linkEnvironment(record), ...container.secretEnv],
+      linkEnv: this.#linkEnvironment(record),
+      secretEnv: container.secretEnv,
     })
     const spec = buildSpec(input)
     const attachments = [...container.waitingAttachments]

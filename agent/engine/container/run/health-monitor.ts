@@ -1,4 +1,5 @@
 import type { HealthcheckResult } from '../../../../src/api/engine/engine-json.ts'
+import { maskVariables } from '../../../../src/api/engine/mask-secrets.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { messageOf } from '../../../../src/base/errors.ts'
 import type { Container } from '../record/container.ts'
@@ -86,7 +87,13 @@ export class HealthMonitor {
     const deadline = new AbortController()
     const timer = clock.after(plan.timeoutMs, () => deadline.abort(new Error('timeout')))
     try {
-      const { exitCode, output } = await probe(container, plan.command, AbortSignal.any([signal, deadline.signal]))
+      const { exitCode, output: printed } = await probe(
+        container,
+        plan.command,
+        AbortSignal.any([signal, deadline.signal]),
+      )
+      // The output is stored with the container, and shown by `inspect`.
+      const output = maskVariables(printed, container.secretEnv)
       const End = isoTime(clock.nowMs())
       if (!deadline.signal.aborted) return { Start, End, ExitCode: exitCode, Output: output }
       const late = `Health check exceeded timeout (${plan.timeoutMs / 1000}s)`

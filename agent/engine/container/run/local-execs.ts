@@ -289,6 +289,7 @@ export class LocalExecs implements Execs {
       const process = await planExec(container.record, container.state.pid, kernel, {
         ...config,
         linkEnv: this.#linkEnvironment(container.record),
+        secretEnv: container.secretEnv,
       })
       // Skipped for health probes: on a network mount that hangs, each lookup would block a thread of the daemon.
       if (!isProbe) await refuseWithoutInterpreter(container.state.pid, process)
@@ -297,6 +298,7 @@ export class LocalExecs implements Execs {
         containerId: container.id,
         execId: exec.id,
         process: size === undefined || size.height === 0 ? process : { ...process, consoleSize: size },
+        hasSecrets: container.secretEnv.length > 0,
         tty: config.tty,
         openStdin: config.attachStdin && stream !== undefined,
         stdinOnce: true,

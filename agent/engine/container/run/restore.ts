@@ -13,6 +13,7 @@ import { isFrozen, thaw } from './freezer.ts'
 import type { LocalExecs } from './local-execs.ts'
 import { networkedContainer } from '../record/networked-container.ts'
 import { startContainersWithDaemon, type StartWithDaemonOptions } from './start-with-daemon.ts'
+import { heldSecretEnv } from '../../runtime/secret-env.ts'
 
 export interface RestoreOptions extends StartWithDaemonOptions {
   readonly launcher: Launcher
@@ -106,6 +107,7 @@ async function settle(
   const { status } = container.state
   if (isUp(container.state)) {
     if (adopted.kind === 'running') {
+      if (container.record.hasSecretEnv) container.secretEnv = heldSecretEnv(kernel.processes, adopted.launched.pid)
       await matchKernel(kernel, container, lifecycle.runner)
       return lifecycle.adopt(container, adopted.launched)
     }

@@ -36,6 +36,8 @@ export interface StartContext {
   readonly shm: SpecInput['shm']
   /** Variables from linked containers. */
   readonly linkEnv: readonly string[]
+  /** Variables that override all others. */
+  readonly secretEnv?: readonly string[]
   /** The pid of another container, for joining its namespaces. */
   readonly pidOf: (ref: string) => number
 }
@@ -76,7 +78,7 @@ export function specInput(record: ProcessRecord, user: LookedUpUser, context: St
     rootfs: context.rootfs,
     user: { ...user, additionalGids: [...new Set([...(user.additionalGids ?? []), ...edits.additionalGids])] },
     args: init ? [INIT_PATH, '--', ...command] : command,
-    env: environment(record, user, [...context.linkEnv, ...edits.env]),
+    env: environment(record, user, [...context.linkEnv, ...edits.env], context.secretEnv),
     hostname: config.Hostname ?? '',
     domainname: config.Domainname ?? '',
     capabilities: granted,
@@ -137,6 +139,7 @@ export async function planExec(
     readonly user?: string
     readonly workingDir?: string
     readonly linkEnv?: readonly string[]
+    readonly secretEnv?: readonly string[]
   },
 ): Promise<OciProcess> {
   const { config, hostConfig } = record
@@ -171,6 +174,7 @@ export async function planExec(
         [PATH_DEFAULT, `HOSTNAME=${config.Hostname ?? ''}`],
         [...terminal, ...(exec.linkEnv ?? [])],
         config.Env ?? [],
+        exec.secretEnv ?? [],
         exec.env,
       ),
       user,
@@ -213,13 +217,19 @@ async function findUserOf(pid: number, user: string, groups: readonly string[]):
 }
 
 /** Builds the environment. The container's own variables override `given`, those from devices and links. */
-function environment(record: ProcessRecord, user: LookedUpUser, given: readonly string[]): readonly string[] {
+function environment(
+  record: ProcessRecord,
+  user: LookedUpUser,
+  given: readonly string[],
+  secretEnv: readonly string[] = [],
+): readonly string[] {
   const { config } = record
   return withHome(
     mergeEnv(
       [PATH_DEFAULT, `HOSTNAME=${config.Hostname ?? ''}`, ...(config.Tty === true ? ['TERM=xterm'] : [])],
       given,
       config.Env ?? [],
+      secretEnv,
     ),
     user,
   )

@@ -1,4 +1,5 @@
 import type { ContainerSpec, Limit, ResourceObject, TaskSpec } from '../../../api/engine/swarm-json.ts'
+import { asWritten } from '../../../api/swarm/secret-variables.ts'
 import { goDuration } from '../../../base/duration.ts'
 import { binarySize } from '../../../base/human-size.ts'
 import { line, section } from './lines.ts'
@@ -43,7 +44,8 @@ export function describeTask(
   }
 }
 
-function containerLines(container: ContainerSpec): readonly string[] {
+function containerLines(stored: ContainerSpec): readonly string[] {
+  const container = asWritten(stored)
   const listLine = (label: string, items: readonly string[] | null | undefined): readonly string[] =>
     (items ?? []).length === 0 ? [] : [`${label}${(items ?? []).join(' ')} `]
   const references = [...(container.Configs ?? []), ...(container.Secrets ?? [])]

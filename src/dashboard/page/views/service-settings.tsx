@@ -2,6 +2,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import { asWritten } from '../../../api/swarm/secret-variables.ts'
 import { linkTo, useHasRole } from '../dashboard.ts'
 import { Button, Panel, Table } from '../components.tsx'
 
@@ -13,7 +14,7 @@ interface SpecProps {
 export function Variables({ spec }: SpecProps): VNode {
   const [areShown, setShown] = useState(false)
   const isAdmin = useHasRole('admin')
-  const variables = (spec.TaskTemplate?.ContainerSpec?.Env ?? []).map(entry => entry.split('='))
+  const variables = (asWritten(spec.TaskTemplate?.ContainerSpec).Env ?? []).map(entry => entry.split('='))
   const toggle = <Button onClick={() => setShown(!areShown)}>{areShown ? 'Hide values' : 'Show values'}</Button>
   return (
     <Panel title="Variables" side={variables.length > 0 && toggle}>
@@ -36,7 +37,7 @@ export function Variables({ spec }: SpecProps): VNode {
 /** Volumes, host paths, secrets and configs, by their place in the container. */
 export function Mounts({ spec }: SpecProps): VNode {
   const isAdmin = useHasRole('admin')
-  const { Mounts: mounts, Secrets, Configs } = spec.TaskTemplate?.ContainerSpec ?? {}
+  const { Mounts: mounts, Secrets, Configs } = asWritten(spec.TaskTemplate?.ContainerSpec)
   const rows = [
     ...(mounts ?? []).map(({ Type = 'volume', Source = '', Target, ReadOnly }) => ({
       path: Target,

@@ -2,7 +2,7 @@ import type { FeatureParts, LeaderService } from '../../../../manager/feature/fe
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { decode, make } from '../../../api/codec/codec.ts'
 import type { Task } from '../../../api/generated/objects.ts'
-import { maskSecrets, secretValues } from '../../../api/swarm/mask-secrets.ts'
+import { maskSecrets, secretValues } from '../../../api/engine/mask-secrets.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { createId } from '../../../base/ids.ts'
 import { plainOutput } from '../../../base/text/printable.ts'

@@ -11,6 +11,7 @@ import { isUnknownRoute } from '../../../client/api-client.ts'
 import { hasText } from '../../../client/error-text.ts'
 import type { OneOffRequestJson } from '../model.ts'
 import { OneOffClient, OneOffSession, type Outcome } from './session.ts'
+import { plainTextWarnings } from '../../../api/engine/secret-address.ts'
 
 const EXIT_CLI_FAILURE = 125
 
@@ -70,10 +71,12 @@ function buildRunRequest(context: CliContext, { words: [, ...words], flags }: In
   if (flags.tty && flags.interactive && context.stdin.isTTY !== true)
     throw badUsage('the input device is not a TTY: leave out --tty')
   const here = { environment: context.environment, folder: process.cwd() }
+  const Env = environmentOf(flags['env-file'], flags.env, here)
+  for (const warning of Env.flatMap(plainTextWarnings)) printError(context, `Warning: ${warning}`)
   return {
     Cmd: args,
     ...(flags.entrypoint !== undefined && { Entrypoint: parseEntrypoint(flags.entrypoint) }),
-    Env: environmentOf(flags['env-file'], flags.env, here),
+    Env,
     User: flags.user ?? '',
     WorkingDir: flags.workdir ?? '',
     Tty: flags.tty,

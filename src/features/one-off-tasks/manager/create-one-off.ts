@@ -18,6 +18,7 @@ import { GROUP_PREFIX } from '../../../api/swarm/validate-cluster-volume.ts'
 import { databaseOfSpec, dataMountsOf } from '../../../api/swarm/volume/data-mounts.ts'
 import { isNamedBy, isSticky, mountSettings, plainVolumeMounts } from '../../../api/swarm/volume/sticky-mounts.ts'
 import { allowsSeveralWriters, SINGLE_WRITER_LABEL, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { variableOf } from '../../../api/swarm/secret-variables.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 const LIVE_ONE_OFFS_PER_CLUSTER_MAX = 100
@@ -210,6 +211,7 @@ function oneOffContainerSpec(spec: ContainerSpec, request: CreateOneOffRequest):
     command: request.entrypoint.length > 0 ? request.entrypoint : spec.command,
     args: request.args,
     env: [...spec.env.filter(entry => !replaced.has(variableName(entry))), ...request.env.map(escapeTemplate)],
+    secrets: spec.secrets.filter(reference => !replaced.has(variableOf(reference) ?? '')),
     user: request.user || spec.user,
     dir: request.dir || spec.dir,
     tty: request.tty,

@@ -1,6 +1,7 @@
 /** Specs of a service in its three forms: running in Docker, parked in Docker, running in Shoal. Pure. */
 import type { Mount } from '../../../api/engine/engine-json.ts'
 import type { EndpointPortConfig, Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import { literalEntry } from '../../../api/engine/secret-address.ts'
 import type { SavedService } from '../move-record.ts'
 import type { ClusterState } from '../survey.ts'
 
@@ -103,6 +104,7 @@ export function forShoal(spec: ServiceSpec, { docker, shoal, image, shoalSocket 
     ContainerSpec: {
       ...container,
       Image: image,
+      ...(container.Env && { Env: container.Env.map(literalEntry) }),
       // Mount Shoal's socket instead: through Docker's, a proxy or agent would see only the parked services.
       Mounts: mountsOf(spec).map(mount => (isDockerSocket(mount) ? { ...mount, Source: shoalSocket } : mount)),
       Secrets: (container.Secrets ?? []).map(secret => ({

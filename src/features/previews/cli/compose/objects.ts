@@ -1,7 +1,8 @@
 import { withPreviewMark } from '../../../../api/swarm/labels/preview.ts'
 import { isPredefinedNetwork } from '../../../../api/swarm/predefined-networks.ts'
 import type { Named } from '../../../../compose/model-parts.ts'
-import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../../../../compose/model.ts'
+import { secretVariablesIn, type ServiceModel } from '../../../../compose/model-service.ts'
+import type { ConfigModel, KeyPath, NetworkModel, SecretModel, VolumeModel } from '../../../../compose/model.ts'
 import { mapValues, omit, type PreviewRewriteContext } from './context.ts'
 import { withoutBackupLabels } from './labels.ts'
 
@@ -65,7 +66,12 @@ export function previewSecrets(context: PreviewRewriteContext): Named<SecretMode
   const used = Object.values(services).flatMap(service => [
     ...(service.secrets ?? []),
     ...(service.build?.secrets ?? []),
+    ...[service, ...(service.pre_start ?? [])].flatMap(secretVariablesIn),
   ])
+  for (const [name, service] of Object.entries(services)) {
+    refuseClusterSecrets(context, ['services', name], service)
+    service.pre_start?.forEach((step, at) => refuseClusterSecrets(context, ['services', name, 'pre_start', at], step))
+  }
   const labels = JSON.stringify(
     Object.values(services).map(({ deploy, 'x-shoal-http': http }) => [deploy?.labels, http]),
   )
@@ -73,6 +79,25 @@ export function previewSecrets(context: PreviewRewriteContext): Named<SecretMode
     used.some(({ source }) => source === key) || context.isOverridden(['secrets', key]) || isAuthSecret(labels, name)
   const kept = omit(secrets, key => !isUsed(key, secrets[key] ?? {}))
   return mapValues(kept, (secret, key) => isolateSecretOrConfig(context, 'secrets', key, secret, DATA_SOURCE_KEYS))
+}
+
+/** A variable that names a secret of the cluster names production's, unless the override file sets that variable. */
+function refuseClusterSecrets(
+  context: PreviewRewriteContext,
+  place: KeyPath,
+  owner: Pick<ServiceModel, 'environment'>,
+): void {
+  for (const { variable, source } of secretVariablesIn(owner)) {
+    const path = [...place, 'environment', variable]
+    if (Object.hasOwn(context.model.secrets, source)) continue
+    if (context.isOverridden(path)) noteShared(context, 'secret', source, owner)
+    else
+      context.addError(
+        path,
+        `this is production's secret; give previews their own in ${context.plan.file}, such as ` +
+          `"secrets: {${source}: {file: ./${source}.preview}}", or set the variable there`,
+      )
+  }
 }
 
 /** Keeps the configs in use. Those from project files count as code, so the preview gets its own copies. */

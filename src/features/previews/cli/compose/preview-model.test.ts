@@ -268,3 +268,14 @@ test('a preview drops the sources of ports that it does not publish, and keeps t
   assert.deepEqual(await restricting(''), [])
   assert.deepEqual(await restricting(patch("ports: ['9090:80']")), ['shoal.ports.allow'])
 })
+
+test("a preview's variable gets no secret of production unless the override file says so", async () => {
+  const variable = (name: string): string => `environment: {URL: 'secret://${name}'}`
+  const main = web(variable('url'))
+  const sourceIn = async (own: string) =>
+    (await preview(main, own, { own: 'x' })).web.TaskTemplate?.ContainerSpec?.Secrets?.[0]?.SecretName
+  await assert.rejects(preview(main), /environment.URL: this is production's secret/)
+  await assert.rejects(preview(web(variable('url'), 'secrets: {url: {external: true}}')), /production's secret/)
+  assert.equal(await sourceIn('secrets: {url: {file: ./own}}'), 'shop-pr-42_url')
+  assert.equal(await sourceIn(patch(variable('staging-url'))), 'staging-url')
+})

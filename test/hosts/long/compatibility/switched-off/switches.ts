@@ -97,8 +97,8 @@ export const SWITCHES: readonly Switch[] = [
   off(
     'A secret reaches its task',
     'agent/exec/task-files',
-    'taskFiles',
-    '(real, ...rest) => real(...rest).filter(({ target }) => !target.startsWith("/run/secrets/"))',
+    'taskSecrets',
+    '(real, ...rest) => ({ secretEnv: [], files: real(...rest).files.filter(f => !/^.run.secrets/.test(f.target)) })',
   ),
   off('A secret in use is not removed', 'manager/control/blob-commands', 'refuseUsed', NOTHING),
   off(

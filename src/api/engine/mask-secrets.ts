@@ -24,3 +24,9 @@ export function secretValues(files: readonly (Uint8Array | undefined)[], env: re
 export function maskSecrets(text: string, secrets: readonly string[]): string {
   return secrets.reduce((rest, secret) => rest.replaceAll(secret, MASK), text).replace(URL_PASSWORD, `$1${MASK}@`)
 }
+
+/** Masks the values of secret variables, given as NAME=value. */
+export function maskVariables(text: string, secretEnv: readonly string[]): string {
+  const values = secretEnv.map(entry => new TextEncoder().encode(entry.slice(entry.indexOf('=') + 1)))
+  return values.length === 0 ? text : maskSecrets(text, secretValues(values, []))
+}
