@@ -1,6 +1,7 @@
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'] as const
 const BINARY_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
 const PREFIXES = ['', 'k', 'm', 'g', 't', 'p']
+const GIGA = PREFIXES.indexOf('g')
 const SIZE = /^(-?(?:\d+(?:\.\d*)?|\.\d+))\s*([kmgtp]?)i?b?$/i
 
 /**
@@ -14,6 +15,12 @@ export function humanSize(bytes: number, digits: number): string {
 /** Formats bytes in binary units, as for memory: 8_343_449_600, 4 -> "7.77GiB". */
 export function binarySize(bytes: number, digits: number): string {
   return inUnits(bytes, digits, 1024, BINARY_UNITS)
+}
+
+/** Formats bytes in the largest binary unit that loses none: 67_108_864 -> "64M", 1_000 -> "1000". */
+export function exactSize(bytes: number): string {
+  const power = bytes > 0 ? PREFIXES.findLastIndex((_, at) => at <= GIGA && bytes % 1024 ** at === 0) : 0
+  return power > 0 ? `${bytes / 1024 ** power}${PREFIXES[power]?.toUpperCase()}` : String(bytes)
 }
 
 /** Parses "64M", "1.5 GiB" or "100" to bytes in units of 1024, as `RAMInBytes` of docker/go-units. */

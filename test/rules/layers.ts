@@ -190,7 +190,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^undici$/, ['agent/engine/registry']],
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],
-  [/^(preact|@xterm)(\/|$)/, ['src/dashboard/page']],
+  [/^(preact|@xterm|uplot)(\/|$)/, ['src/dashboard/page']],
   [/^koffi$/, ['agent/kernel/linux', 'src/platform/files', 'src/platform/processes']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
   [

@@ -96,6 +96,26 @@ export class Visitor implements AsyncDisposable {
       ...(document.documentElement.scrollWidth > innerWidth ? ['the page scrolls sideways'] : [])])`)
   }
 
+  /**
+   * Checks WCAG AA in both themes and widths, and that no element is made of a user's text.
+   * @param name of its pictures, if the variable PICTURES names a folder
+   */
+  async assertSound(name: string): Promise<void> {
+    const { page } = this
+    for (const [viewport, colorScheme] of [
+      [PHONE, 'dark'],
+      [DESKTOP, 'light'],
+    ] as const) {
+      await page.setViewportSize(viewport)
+      await page.emulateMedia({ colorScheme })
+      assert.deepEqual(await this.accessibilityFaults(), [], `${name}, ${colorScheme}`)
+      const folder = process.env['PICTURES']
+      const fullPage = (await page.locator('dialog').count()) === 0
+      if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}-${viewport.width}.png`), fullPage })
+    }
+    assert.equal(await page.locator('main img, dialog img').count(), 0)
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.page.context().close()
   }

@@ -7,6 +7,9 @@ export type ApiRole = Role | 'deployer'
 /** Routes below this path need no session at a gate. Each checks its caller itself. */
 export const PUBLIC_PATH = '/shoal/public/'
 
+/** `POST` signs in at a gate, and `DELETE` signs out. */
+export const SESSION_PATH = '/shoal/session'
+
 /** Body of the gate's `POST /shoal/session`: the part of the dashboard's login link after `#`. */
 export interface SessionRequest {
   readonly Token: string
@@ -83,6 +86,7 @@ export interface Invitation {
 declare module '../engine/answers.ts' {
   interface Answers {
     'POST /shoal/session': Session
+    'DELETE /shoal/session': void
     'POST /shoal/dashboard/invitations': Invitation
     'DELETE /shoal/dashboard/invitations': void
   }

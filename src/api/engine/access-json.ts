@@ -20,7 +20,8 @@ export interface TokenRequest {
 export interface TokenJson {
   readonly ID: string
   readonly Name: string
-  readonly Kind: 'token' | 'invitation'
+  /** `session`: of a person who has signed in by single sign-on. */
+  readonly Kind: 'token' | 'invitation' | 'session'
   readonly Role: ApiRole
   readonly Stacks: readonly string[]
   readonly CreatedAt: string

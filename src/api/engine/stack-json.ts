@@ -32,6 +32,8 @@ export interface StackOrigin {
   /** The Compose file's folder, relative to the checkout. */
   readonly Folder: string
   readonly Commit: string
+  /** The first line of the commit's message. */
+  readonly Subject?: string | undefined
   /** The checkout has changes that the commit lacks. */
   readonly Modified: boolean
   readonly Person: string

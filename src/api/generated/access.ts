@@ -2,7 +2,8 @@
 
 /**
  * The payload of the stored kind `token`, whose name is the id.
- * digest: SHA-256 of the token; empty for an invitation, whose signed link names the id. stacks: of the role deployer.
+ * digest: SHA-256 of the token; empty for an invitation or a session, whose signed link names the id.
+ * stacks: of the role deployer.
  */
 export interface AccessToken {
   readonly id: string
@@ -14,6 +15,8 @@ export interface AccessToken {
   readonly expiresAtMs: number
   /** the token or invitation that it was created with, and that one's creators */
   readonly creatorIds: readonly string[]
+  /** of a session: the single sign-on settings under which the person has signed in */
+  readonly signOnId?: string
 }
 
 /**

@@ -638,6 +638,8 @@ export interface StackOrigin {
   readonly person: string
   /** the names of those that the files used and that had a value */
   readonly variables: readonly string[]
+  /** of the commit */
+  readonly subject?: string
 }
 
 /**

@@ -7,6 +7,13 @@ export const SCHEMA = {
     "v1": {
      "nested": {
       "AccessToken": {
+       "oneofs": {
+        "_signOnId": {
+         "oneof": [
+          "signOnId"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -41,6 +48,13 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 8
+        },
+        "signOnId": {
+         "type": "string",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -9686,6 +9700,13 @@ export const SCHEMA = {
        }
       },
       "StackOrigin": {
+       "oneofs": {
+        "_subject": {
+         "oneof": [
+          "subject"
+         ]
+        }
+       },
        "fields": {
         "repository": {
          "type": "string",
@@ -9711,6 +9732,13 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 6
+        },
+        "subject": {
+         "type": "string",
+         "id": 7,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

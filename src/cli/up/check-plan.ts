@@ -10,6 +10,7 @@ import { pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import { asWritten } from '../../api/swarm/secret-variables.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { splitPair } from '../../base/text/parse-values.ts'
+import { printableLine } from '../../base/text/printable.ts'
 import { hasRemoteCode } from '../../client/api-client.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
@@ -256,16 +257,18 @@ export type UsedVariables = ReadonlyMap<string, boolean | undefined>
  */
 export async function readOrigin(context: CliContext, folder: string, variables: UsedVariables): Promise<StackOrigin> {
   const git = (...args: readonly string[]): Promise<string> => askGit(context, folder, ...args)
-  const [remote, prefix, status, person] = await Promise.all([
+  const [remote, prefix, status, subject, person] = await Promise.all([
     git('config', 'remote.origin.url'),
     git('rev-parse', '--show-prefix'),
     git('status', '--porcelain=v2', '--branch', '--untracked-files=no'),
+    git('log', '-1', '--no-show-signature', '--format=%<(200,trunc)%s'),
     readPerson(context, folder),
   ])
   return {
     Repository: repositoryOf(remote),
     Folder: prefix.replace(/\/$/, ''),
     Commit: /^# branch\.oid ([0-9a-f]+)$/m.exec(status)?.[1] ?? '',
+    Subject: printableLine(subject),
     Modified: /^[^#]/m.test(status),
     Person: person,
     Variables: [...variables].flatMap(([name, hasValue]) => (hasValue === true ? name : [])).sort(),

@@ -46,6 +46,15 @@ test('a link works once, and its token is no key', async () => {
   assert.equal((await offerLink(`${new URL(link).origin}/#${key}`)).status, 401)
 })
 
+test('signing out ends that session and its WebSockets, and no other', async () => {
+  const { Key: own } = await signIn(gate.createLink())
+  const closed = once(await openSocket(link, '/shoal/live', { key: own }), 'close')
+  assert.equal((await ask(link, '/shoal/session', { key: own, method: 'DELETE' })).status, 204)
+  await closed
+  assert.equal((await ask(link, '/info', { key: own })).status, 401)
+  assert.equal((await ask(link, '/info', { key })).status, 200)
+})
+
 test('a sign-in with a malformed or long body is refused', async () => {
   for (const body of ['', 'null', '{', '{"Token":1}', `{"Token":"${'x'.repeat(5000)}"}`])
     assert.equal((await ask(link, '/shoal/session', { body })).status, 400, body)

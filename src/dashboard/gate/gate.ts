@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { isIP, type AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { KEY_PROTOCOL_PREFIX, PUBLIC_PATH, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
+import { KEY_PROTOCOL_PREFIX, PUBLIC_PATH, SESSION_PATH, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
 import { SIGN_ON_PATH, TOKEN_PREFIX, TUNNELLED_H2C } from '../../api/engine/access-json.ts'
 import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import { PageFiles, pageFileAt } from './page-files.ts'
@@ -103,7 +103,7 @@ export class Gate implements AsyncDisposable {
       const [path = ''] = (incoming.url ?? '').split('?')
       const file = incoming.method === 'GET' || incoming.method === 'HEAD' ? pageFileAt(path) : undefined
       if (file !== undefined) await this.#files.send(file, incoming, response)
-      else if (incoming.method === 'POST' && path === '/shoal/session') await this.#signIn(incoming, response)
+      else if (incoming.method === 'POST' && path === SESSION_PATH) await this.#signIn(incoming, response)
       else if (path.startsWith(PUBLIC_PATH)) await this.#passPublic(incoming, response)
       else await this.#admit(incoming, response)
     } catch (error) {
@@ -162,8 +162,10 @@ export class Gate implements AsyncDisposable {
     delete headers['sec-websocket-protocol']
     if (protocols.includes(SOCKET_PROTOCOL)) headers['sec-websocket-protocol'] = SOCKET_PROTOCOL
     // Close the connection when the session ends. After an upgrade, the response closes only with the connection.
-    const stopWatching = visitor.onEnd(() => socket.destroy())
-    response.once('close', stopWatching)
+    if (!isSignOut(incoming)) {
+      const stopWatching = visitor.onEnd(() => socket.destroy())
+      response.once('close', stopWatching)
+    }
     await this.#deps.pass(incoming, response, visitor)
   }
 
@@ -188,6 +190,11 @@ export class Gate implements AsyncDisposable {
     const address = String(this.#deps.isBehindIngress === true ? headers['x-real-ip'] : socket.remoteAddress)
     return isIP(address) === 0 ? '' : address
   }
+}
+
+/** Whether a request ends its own session, and must outlive it to get its answer. */
+export function isSignOut({ method, url }: IncomingMessage): boolean {
+  return method === 'DELETE' && url === SESSION_PATH
 }
 
 function bearerIn({ authorization = '' }: IncomingMessage['headers']): string | undefined {

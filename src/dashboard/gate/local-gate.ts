@@ -2,7 +2,7 @@ import type { Session } from '../../api/dashboard/access.ts'
 import type { Random } from '../../base/random.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import { sha256 } from '../../system/sha256.ts'
-import { Gate } from './gate.ts'
+import { Gate, isSignOut, type Pass } from './gate.ts'
 import { proxyTo } from './proxy.ts'
 import type { Sessions, Visitor } from './sessions.ts'
 
@@ -32,7 +32,13 @@ export interface LocalGateDeps {
 export async function openLocalGate({ api, pageFolder, user, random, ...parts }: LocalGateDeps): Promise<LocalGate> {
   const sessions = new LocalSessions(user, random)
   const isOwnName = (name: string): boolean => name === LOOPBACK || name === 'localhost'
-  const gate = new Gate({ sessions, pageFolder, isOwnName, pass: proxyTo(api) })
+  const proxy = proxyTo(api)
+  const pass: Pass = async (incoming, response, visitor) => {
+    if (!isSignOut(incoming)) return proxy(incoming, response, visitor)
+    sessions.close(visitor)
+    response.writeHead(204).end()
+  }
+  const gate = new Gate({ sessions, pageFolder, isOwnName, pass })
   const port = await gate.listen(LOOPBACK, parts.port)
   return {
     port,
@@ -48,6 +54,8 @@ class LocalSessions implements Sessions {
   /** By digest, so that the time of a lookup reveals nothing about a secret. */
   readonly #tokens = new Map<string, () => void>()
   readonly #keys = new Map<string, Visitor>()
+  /** What ends each open request, and whose it is. */
+  readonly #requests = new Map<() => void, Visitor>()
 
   constructor(name: string, random: Random) {
     this.#name = name
@@ -64,12 +72,25 @@ class LocalSessions implements Sessions {
     this.#tokens.delete(digestOf(token))
     onUsed()
     // 'admin' grants nothing extra: the daemon authorizes each request by the role of the gate's own connection to it.
-    const visitor: Visitor = { name: this.#name, role: 'admin', onEnd: () => () => {} }
+    const visitor: Visitor = {
+      name: this.#name,
+      role: 'admin',
+      onEnd: end => {
+        this.#requests.set(end, visitor)
+        return () => this.#requests.delete(end)
+      },
+    }
     return { Key: this.#add(this.#keys, visitor), Name: visitor.name, Role: 'admin' }
   }
 
   find(key: string): Visitor | undefined {
     return this.#keys.get(digestOf(key))
+  }
+
+  /** Ends a session and its open requests. */
+  close(visitor: Visitor): void {
+    for (const [digest, holder] of this.#keys) if (holder === visitor) this.#keys.delete(digest)
+    for (const [end, holder] of this.#requests) if (holder === visitor) end()
   }
 
   #add<T>(secrets: Map<string, T>, value: T): string {

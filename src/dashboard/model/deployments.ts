@@ -51,7 +51,7 @@ function deploymentOf(revision: Revision, all: readonly Revision[]): Deployment 
     message: withRotations(
       revisionCause(revision) === 'outside-change'
         ? 'changed outside a deployment'
-        : Message || (Commit?.Subject ?? ''),
+        : Message || (Commit?.Subject ?? revision.Origin?.Subject ?? ''),
       revision,
     ),
   }

@@ -15,9 +15,15 @@ export interface RouteSummary {
   readonly requests: number
   readonly clientErrors: number
   readonly serverErrors: number
+  readonly unanswered: number
+  /** In the last two minutes, a tenth of the requests or more got a server error or no answer. */
+  readonly isFailingNow: boolean
 }
 
-/** Summarizes the HTTP ingress routes: unavailable ones first, then those with the most server errors. */
+const RECENT_MINUTES = 2
+const FAILING_SHARE = 0.1
+
+/** Summarizes the HTTP ingress routes: unavailable ones first, then those with the most failed requests. */
 export function routeSummaries(
   { Routes, Certificates }: IngressStatus,
   all: IngressTraffic | undefined,
@@ -28,6 +34,8 @@ export function routeSummaries(
   return Routes.map((route): RouteSummary => {
     const traffic = byKey.get(trafficKey(route))
     const certificate = issued.get(route.Host) ?? issued.get(route.Host.replace(/^[^.]+/, '*'))
+    const recent = (counts: readonly number[] = []): number => sum(counts.slice(-RECENT_MINUTES))
+    const failed = recent(traffic?.ServerErrors) + recent(traffic?.Unanswered)
     return {
       route,
       certificate: route.TLS === 'auto' ? certificate : undefined,
@@ -35,8 +43,14 @@ export function routeSummaries(
       requests: sum(traffic?.Requests),
       clientErrors: sum(traffic?.ClientErrors),
       serverErrors: sum(traffic?.ServerErrors),
+      unanswered: sum(traffic?.Unanswered),
+      isFailingNow: failed > 0 && failed >= FAILING_SHARE * recent(traffic?.Requests),
     }
-  }).sort((a, b) => Number(isAnswering(a.route)) - Number(isAnswering(b.route)) || b.serverErrors - a.serverErrors)
+  }).sort(
+    (a, b) =>
+      Number(isAnswering(a.route)) - Number(isAnswering(b.route)) ||
+      b.serverErrors + b.unanswered - (a.serverErrors + a.unanswered),
+  )
 }
 
 export function isAnswering({ State }: IngressRoute): boolean {

@@ -1,5 +1,7 @@
 import type { Secret, Service } from '../../api/engine/swarm-json.ts'
-import { certificateSecretName } from '../../api/swarm/http/certificate-names.ts'
+import { certificateSecretName, wildcardOver } from '../../api/swarm/http/certificate-names.ts'
+import { BACKUP_LABEL } from '../../api/swarm/volume/volume-labels.ts'
+import type { IngressRoute } from '../../features/ingress/model.ts'
 
 /**
  * Name prefixes of the secrets that Shoal manages, such as `shoal.backups`, `shoal.acme-account` and
@@ -29,6 +31,22 @@ export function consumersOf(
       return names?.includes(Spec?.Name) === true ? { id, name, isOutdated: OutdatedServices.includes(name) } : []
     })
     .sort((one, other) => one.name.localeCompare(other.name))
+}
+
+/** What needs a secret without mounting it: the ingress as a certificate, or volumes for their backups. */
+export function otherUsesOf(
+  { Spec }: Secret,
+  routes: readonly IngressRoute[],
+  all: readonly Service[],
+): readonly string[] {
+  const certificatesOf = ({ TLS, Host }: IngressRoute): readonly string[] =>
+    TLS === 'auto' ? [Host, wildcardOver(Host)].map(host => `secret:${certificateSecretName(host)}`) : [TLS]
+  const hosts = routes.filter(route => certificatesOf(route).includes(`secret:${Spec?.Name}`)).map(({ Host }) => Host)
+  const backedUp = all.filter(service => service.Spec?.Labels?.[BACKUP_LABEL] === Spec?.Name)
+  return [
+    ...[...new Set(hosts)].map(host => `the ingress, for ${host}`),
+    ...backedUp.map(service => `the backups of ${service.Spec?.Name}`),
+  ]
 }
 
 /** Whether Shoal manages the secret. Replacing its value would break certificates or make backups unreadable. */

@@ -10,8 +10,9 @@ import { readViewAddress } from '../model/view-address.ts'
 import { duration, sentence } from '../model/format.ts'
 import { DashboardContext, linkTo, useDashboard, useHasRole, usePoll, type Views } from './dashboard.ts'
 import type { LiveFeed } from './live-feed.ts'
-import { Heading, Icon, Mark, Missing, type IconName } from './components.tsx'
-import { request } from './session.ts'
+import { Dialog } from './dialog.tsx'
+import { Button, Heading, Icon, Mark, Missing, type IconName } from './components.tsx'
+import { request, signOut } from './session.ts'
 import { ClusterView } from './views/cluster.tsx'
 import { EventsView } from './views/events.tsx'
 import { LogsView } from './views/logs.tsx'
@@ -27,7 +28,7 @@ const TICK_MS = 1_000
 const NOTICE_MS = 12_000
 const TROUBLES_POLL_MS = 2_000
 /** Entries of the menu whose data only administrators get, and only from a manager. */
-const FOR_ADMINS = ['volumes', 'routes']
+const FOR_ADMINS = ['volumes', 'access']
 const VIEWS: Views = {
   '': [ClusterView, ''],
   node: [NodeView, ''],
@@ -53,6 +54,7 @@ const MENU: readonly (readonly [view: string, text: string, icon: IconName])[] =
   ['logs', 'Logs', 'logs'],
   ['alerts', 'Alerts', 'alerts'],
   ['events', 'Events', 'events'],
+  ['access', 'Access', 'access'],
 ]
 
 export function App({ session, feed }: { readonly session: Session; readonly feed: LiveFeed }): VNode {
@@ -60,6 +62,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   const [dialog, showDialog] = useState<ComponentChild>(undefined)
   const [notice, setNotice] = useState<{ readonly text: string; readonly isError: boolean; readonly atMs: number }>()
   const [range, setRange] = useState<LoadRange>('1h')
+  const [farewell, setFarewell] = useState<string>()
   const main = useRef<HTMLElement>(null)
   useLayoutEffect(() => {
     const render = (): void => setRenders(count => count + 1)
@@ -74,7 +77,8 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   }, [view, name])
   const { state } = feed
   const nowMs = feed.nowMs()
-  const troubles = usePoll(session, feed.isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
+  const isSignedOut = feed.isSignedOut || farewell !== undefined
+  const troubles = usePoll(session, isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
   const isStale = (feed.outage ?? state.stale) !== undefined
   const { overview, troubleGroups } = useMemo(() => {
     const open = troubles.value?.Troubles ?? []
@@ -85,7 +89,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   useEffect(() => {
     document.title = count > 0 ? `(${count}) Shoal` : 'Shoal'
   }, [count])
-  if (feed.isSignedOut) return <SignedOut reason="this session has ended" />
+  if (isSignedOut) return <SignedOut reason={farewell ?? 'this session has ended'} />
   const showNotice = (text: string, isError = false): void => setNotice({ text, isError, atMs: feed.nowMs() })
   const [View, menu] = (Object.hasOwn(VIEWS, view) ? VIEWS[view] : undefined) ?? [
     () => <Missing what="such view" />,
@@ -108,7 +112,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
         showNotice,
       }}
     >
-      <Sidebar current={menu} />
+      <Sidebar current={menu} onSignedOut={setFarewell} />
       <main ref={main} tabIndex={-1} class={isStale ? 'stale' : ''}>
         {view !== '' && <OutageBar />}
         <Banner />
@@ -134,9 +138,16 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   )
 }
 
-function Sidebar({ current }: { readonly current: string }): VNode {
+interface SignOutProps {
+  /** Called with the text for the page that follows. */
+  readonly onSignedOut: (farewell: string) => void
+}
+
+function Sidebar({ current, onSignedOut }: SignOutProps & { readonly current: string }): VNode {
   const { session, state, troubleGroups, isStale } = useDashboard()
   const isAdmin = useHasRole('admin')
+  const isAtManager = useHasRole('viewer')
+  const isShown = (view: string): boolean => (FOR_ADMINS.includes(view) ? isAdmin : view !== 'routes' || isAtManager)
   return (
     <header class="rail">
       <a class="brand" href={linkTo('')}>
@@ -144,7 +155,7 @@ function Sidebar({ current }: { readonly current: string }): VNode {
         shoal
       </a>
       <nav aria-label="Views">
-        {MENU.filter(([view]) => isAdmin || !FOR_ADMINS.includes(view)).map(([view, text, icon]) => (
+        {MENU.filter(([view]) => isShown(view)).map(([view, text, icon]) => (
           <a key={view} href={linkTo(view)} aria-current={view === current ? 'page' : undefined}>
             <Icon name={icon} />
             {text}
@@ -162,9 +173,25 @@ function Sidebar({ current }: { readonly current: string }): VNode {
             {session.Name}, {session.Role}
           </small>
         </div>
+        <SignOut onSignedOut={onSignedOut} />
       </div>
     </header>
   )
+}
+
+function SignOut({ onSignedOut }: SignOutProps): VNode {
+  const { session, showDialog } = useDashboard()
+  const submit = async (): Promise<void> =>
+    signOut(session).then(
+      () => onSignedOut('you have signed out'),
+      (error: Error) => onSignedOut(`this tab has forgotten the session, but failed to revoke it: ${error.message}`),
+    )
+  const dialog = (
+    <Dialog title="Sign out?" action="Sign out" onSubmit={submit}>
+      <p>If you came by an invitation, its link stops working too, for everyone who has it.</p>
+    </Dialog>
+  )
+  return <Button onClick={() => showDialog(dialog)}>Sign out…</Button>
 }
 
 /**
@@ -209,21 +236,24 @@ function Banner(): VNode | null {
   )
 }
 
-export function SignedOut({ reason }: { readonly reason: string }): VNode {
-  const [hasSignOn, setHasSignOn] = useState(false)
+export function SignedOut({ reason }: { readonly reason: string }): VNode | null {
+  const [hasSignOn, setHasSignOn] = useState<boolean>()
   useEffect(() => {
     request(undefined, 'GET', SIGN_ON_PATH).then(
       ({ IsOn }) => setHasSignOn(IsOn),
       () => setHasSignOn(false),
     )
   }, [])
+  if (hasSignOn === undefined) return null
   return (
     <main class="signed-out">
       <h1>{hasSignOn ? 'Sign in' : 'Open a new link'}</h1>
       <p>{sentence(reason)}</p>
       {hasSignOn && (
         <p>
-          <a href={`${SIGN_ON_PATH}/start`}>Sign in with single sign-on</a>
+          <a class="button primary" href={`${SIGN_ON_PATH}/start`}>
+            Sign in with single sign-on
+          </a>
         </p>
       )}
       <p>

@@ -21,6 +21,7 @@ const ICONS = {
   logs: 'M4 5h16M4 9.5h11M4 14h16M4 18.5h8',
   secrets: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2',
   events: 'M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0zM12 7v5.5l3.5 2',
+  access: 'M16 7.5a4 4 0 1 1-8 0 4 4 0 0 1 8 0zM4.5 20.5c0-8 15-8 15 0',
   search: 'M17 10.5a6.5 6.5 0 1 1-13 0 6.5 6.5 0 0 1 13 0zM15.5 15.5L21 21',
   terminal: 'M3 4.5h18v15H3zM7 9.5l3 2.5-3 2.5M12.5 15H17',
   pause: 'M9 5v14M15 5v14',
@@ -42,9 +43,13 @@ export function Mark({ phase }: { readonly phase: Phase }): VNode {
   return <span class={`mark ${phase}`} role="img" aria-label={phase} />
 }
 
-/** The CSS class for a service that is down. It shows waiting and updating in red instead of amber and purple. */
+/**
+ * The CSS class for the tasks of an unhealthy service. While it is down, waiting and updating are red instead of amber
+ * and purple. If no single task is at fault, as when visitors get no answer, none of them is green.
+ */
 export function outageClass(summary: ServiceSummary | undefined): string {
-  return summary?.health.level === 'down' ? 'outage' : ''
+  const { level, reason, slot } = summary?.health ?? {}
+  return level === 'down' ? 'outage' : reason && slot === undefined ? 'troubled' : ''
 }
 
 /** A service's health in a word; nothing for a healthy one. */
@@ -192,14 +197,13 @@ export function Meter({
   return <span class={`meter ${tone}`} style={{ '--used': used || 0, '--reserved': reserved || 0 }} />
 }
 
-/** A figure beside its chart. */
+/** A figure above its chart. */
 export function Gauge({ value, text, children }: Children & { readonly value: string; readonly text: string }): VNode {
   return (
     <div class="gauge">
-      <div>
-        <b>{value}</b>
-        <small>{text}</small>
-      </div>
+      <p>
+        <b>{value}</b> <small>{text}</small>
+      </p>
       {children}
     </div>
   )

@@ -133,7 +133,7 @@ export function linkTo(view: string, name?: string): string {
 /** Views by their name in the URL, each with the menu entry that it belongs to. */
 export type Views = Readonly<Record<string, readonly [(props: { readonly name: string }) => VNode, string]>>
 
-interface Polled<T> {
+export interface Polled<T> {
   /** The last successful response, which is kept while later requests fail. */
   readonly value?: T | undefined
   readonly error?: string | undefined

@@ -56,6 +56,28 @@ export function Dialog({ title, action, onSubmit, children }: DialogProps): VNod
   )
 }
 
+interface RemoveProps extends Children {
+  readonly verb: 'Remove' | 'Revoke'
+  /** Such as `the secret api-key`. */
+  readonly what: string
+  readonly onSubmit: () => Promise<unknown>
+}
+
+/** A button that asks before it removes something. Its children say what follows. */
+export function RemoveButton({ verb, what, onSubmit, children }: RemoveProps): VNode {
+  const { showDialog } = useDashboard()
+  const dialog = (
+    <Dialog title={`${verb} ${what}?`} action={verb} onSubmit={onSubmit}>
+      <p>{children}</p>
+    </Dialog>
+  )
+  return (
+    <Button label={`${verb} ${what}…`} onClick={() => showDialog(dialog)}>
+      {verb}…
+    </Button>
+  )
+}
+
 export function Field({
   name,
   label,

@@ -1,4 +1,4 @@
-import { KEY_PROTOCOL_PREFIX, SOCKET_PROTOCOL, type Session } from '../../api/dashboard/access.ts'
+import { KEY_PROTOCOL_PREFIX, SESSION_PATH, SOCKET_PROTOCOL, type Session } from '../../api/dashboard/access.ts'
 import type { Answer, Path } from '../../api/engine/answers.ts'
 
 /** The session is kept in sessionStorage, because a cookie for 127.0.0.1 would be shared by pages on all ports. */
@@ -18,11 +18,20 @@ export async function signIn(): Promise<Session> {
   if (hasToken()) {
     const Token = location.hash.slice(1)
     history.replaceState(null, '', '#/')
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(await request(undefined, 'POST', '/shoal/session', { Token })))
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(await request(undefined, 'POST', SESSION_PATH, { Token })))
   }
   const session = storedSession()
   if (session === undefined) throw new Error('this tab has no session')
   return session
+}
+
+/**
+ * Revokes the session, and empties the tab's storage, whose drafts may hold passwords.
+ * @throws RequestError if the session is still valid; the tab has then forgotten it all the same
+ */
+export async function signOut(session: Session): Promise<void> {
+  sessionStorage.clear()
+  await request(session, 'DELETE', SESSION_PATH)
 }
 
 export class RequestError extends Error {

@@ -66,9 +66,14 @@ export function Prose({ text }: { readonly text: string }): VNode {
 }
 
 export function CauseAndRemedy({ cause, remedy }: Readonly<Record<'cause' | 'remedy', string>>): VNode {
+  return <Explanation parts={{ Cause: cause, Remedy: remedy }} />
+}
+
+/** Sentences under their headings. Empty ones are left out. */
+export function Explanation({ parts }: { readonly parts: Readonly<Record<string, string>> }): VNode {
   return (
     <dl>
-      {Object.entries({ Cause: cause, Remedy: remedy })
+      {Object.entries(parts)
         .filter(([, text]) => text !== '')
         .map(([name, text]) => (
           <div>
@@ -149,9 +154,8 @@ function subjectLink({ Type, ID, Name }: TroubleJson['Subject'], isAdmin: boolea
   if (Type === 'service') return linkTo('service', Name)
   if (Type === 'channel') return linkTo('alerts')
   if (Type === 'stack') return linkTo('stack', Name)
-  if (!isAdmin) return undefined
-  if (Type === 'volume') return linkTo('volume', ID || Name)
-  return Type === 'host' ? linkTo('routes') : undefined
+  if (Type === 'host') return linkTo('routes')
+  return Type === 'volume' && isAdmin ? linkTo('volume', ID || Name) : undefined
 }
 
 function Actions({ group: { troubles, summary } }: { readonly group: TroubleGroup }): VNode {

@@ -4,7 +4,7 @@ import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { parseDurationWithDaysNs } from '../../base/duration.ts'
 import { counted, dayAndTime } from '../../dashboard/model/format.ts'
 import { useDashboard, useHasRole, usePoll } from '../../dashboard/page/dashboard.ts'
-import { Dialog, Field } from '../../dashboard/page/dialog.tsx'
+import { Dialog, Field, RemoveButton } from '../../dashboard/page/dialog.tsx'
 import { usePages } from '../../dashboard/page/pagination.tsx'
 import { Button, Heading, Mark, Panel, Table, FetchError, When } from '../../dashboard/page/components.tsx'
 import { TroubleDetails, TroubleLine, TroubleLines } from '../../dashboard/page/trouble-list.tsx'
@@ -124,11 +124,16 @@ function History({ sent }: { readonly sent: readonly SentAlertJson[] }): VNode {
 }
 
 function Channels({ channels, onChange }: Changes & { readonly channels: readonly ChannelJson[] }): VNode {
-  const { showDialog } = useDashboard()
+  const { session, showDialog } = useDashboard()
   const mayTest = useHasRole('admin')
   const [added, setAdded] = useState<AddedChannel>()
   const onAdd = (channel: AddedChannel): void => {
     setAdded(channel)
+    onChange()
+  }
+  const remove = async (name: string): Promise<void> => {
+    await request(session, 'DELETE', `${PATH}/channels/${encodeURIComponent(name)}`)
+    setAdded(undefined)
     onChange()
   }
   const side = mayTest && <Button onClick={() => showDialog(<ChannelDialog onAdd={onAdd} />)}>Add a channel…</Button>
@@ -144,7 +149,7 @@ function Channels({ channels, onChange }: Changes & { readonly channels: readonl
       <Table
         isStacked
         label="Channels"
-        columns={['Channel', 'Delivery', 'Waiting', 'Last message', ...(mayTest ? ['Test'] : [])]}
+        columns={['Channel', 'Delivery', 'Waiting', 'Last message', ...(mayTest ? ['Actions'] : [])]}
       >
         {channels.map(({ Name, Kind, Waiting, SentAt, FailingSince, Error: failure }) => (
           <tr key={Name}>
@@ -167,7 +172,10 @@ function Channels({ channels, onChange }: Changes & { readonly channels: readonl
             <td class="dim">{SentAt ? <When time={SentAt} /> : '–'}</td>
             {mayTest && (
               <td>
-                <TestButton name={Name} onChange={onChange} />
+                <TestButton name={Name} onChange={onChange} />{' '}
+                <RemoveButton verb="Remove" what={`the channel ${Name}`} onSubmit={async () => remove(Name)}>
+                  It gets no more alerts{channels.length === 1 && ', so nobody is notified'}.
+                </RemoveButton>
               </td>
             )}
           </tr>

@@ -20,7 +20,7 @@ import { rulesWith } from './route-rules.ts'
 
 /** A second opinion on the table: opening a route to a lower role takes a change here too. */
 const OF_VIEWERS = new RegExp(
-  '^(HEAD /_ping|POST /shoal/ingress/check|GET /(_ping|version|info|events|' +
+  '^(HEAD /_ping|DELETE /shoal/session|POST /shoal/ingress/check|GET /(_ping|version|info|events|' +
     'shoal/(alerts|troubles|previews|image-updates|live|load|logs|audit|tasks/{id}/placement)|' +
     'shoal/(follows|stacks/{name}(/follow|/diff)?)|shoal/(ingress(/logs|/traffic)?|network/doctor)|' +
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +

@@ -79,7 +79,7 @@ export const STACK = keep('Name Services Revision UpdatedAt RunningTasks Desired
   Revisions: each(
     keep('Number CreatedAt Client Message RollbackTo Unconfirmed Unapproved Person Rotations IsRotation', {
       Commit: keep('ID Subject'),
-      Origin: keep('Commit Modified Person'),
+      Origin: keep('Commit Subject Modified Person'),
       Outcome: keep('State StartedAt EndedAt Reason Service TaskID'),
     }),
   ),

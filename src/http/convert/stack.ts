@@ -76,14 +76,24 @@ function originFromJson(json: Partial<StackOriginJson>): StackOrigin {
   if (JSON.stringify(json).length > ORIGIN_LENGTH_MAX)
     throw new ShoalError('invalid-argument', 'bad-parameter', `Origin is longer than ${ORIGIN_LENGTH_MAX} characters`)
   const { Repository: repository, Folder: folder, Commit: commit, Modified: isModified, Person: person } = json
-  return make('StackOrigin', { repository, folder, commit, isModified, person, variables: json.Variables })
+  return make('StackOrigin', {
+    repository,
+    folder,
+    commit,
+    isModified,
+    person,
+    variables: json.Variables,
+    subject: json.Subject,
+  })
 }
 
-function originToJson({ repository, folder, commit, isModified, person, variables }: StackOrigin): StackOriginJson {
+function originToJson(origin: StackOrigin): StackOriginJson {
+  const { repository, folder, commit, subject, isModified, person, variables } = origin
   return {
     Repository: repository,
     Folder: folder,
     Commit: commit,
+    ...(subject && { Subject: subject }),
     Modified: isModified,
     Person: person,
     Variables: variables,

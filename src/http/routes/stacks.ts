@@ -258,6 +258,7 @@ const STACK_DEPLOY = object({
     Repository: 'string',
     Folder: 'string',
     Commit: 'string',
+    Subject: 'string',
     Modified: 'boolean',
     Person: 'string',
     Variables: STRINGS,

@@ -8,6 +8,7 @@ import { launchBrowser, Visitor } from '../../support/browser.ts'
 import { listener, WebReceiver } from '../../support/channel-servers.ts'
 import { createBackupSecret, dashboardLab, dashboardLink, deployStack, shoalOk } from '../../support/dashboard-lab.ts'
 import { LabProject } from '../../support/lab-project.ts'
+import { SlowSite } from '../../support/slow-site.ts'
 import { eventually } from '../../support/until.ts'
 
 const FOLDER = 'docs/guide/pictures'
@@ -86,13 +87,19 @@ volumes: { posts: {} }
 `
 
 /** Commits the project as a person, and deploys it. */
-async function commitAndDeploy(project: LabProject, person: string, file: string, status = 0): Promise<void> {
+async function commitAndDeploy(
+  project: LabProject,
+  person: string,
+  subject: string,
+  file: string,
+  status = 0,
+): Promise<void> {
   project.save(file)
   const commands = [
     ['init'],
     ['config', 'user.email', person],
     ['add', '.'],
-    ['-c', 'user.name=x', 'commit', '-m', 'x'],
+    ['-c', 'user.name=x', 'commit', '-m', subject],
   ]
   for (const args of commands) execFileSync('git', args, { cwd: project.folder, stdio: 'pipe' })
   await project.run('up', status)
@@ -152,17 +159,27 @@ mkdirSync(FOLDER, { recursive: true })
 await takePictures(visitor, { cluster: '', node: 'node/h4' })
 
 await lab.ok(1, 'service', 'rm', 'mail_imap', 'shop_search', 'shop_api')
+const store = new SlowSite(lab)
+await store.deploy(1)
+const traffic = store.visit()
 const project = new LabProject(lab, 'blog')
 project.save('FROM busybox\nLABEL version=1\n', 'Dockerfile')
-await commitAndDeploy(project, 'ada@example.com', blog('db'))
+await commitAndDeploy(project, 'ada@example.com', 'Add the blog', blog('db'))
 project.save('FROM busybox\nLABEL version=2\n', 'Dockerfile')
-await commitAndDeploy(project, 'grace@example.com', blog('postgres'), 1)
+await commitAndDeploy(project, 'grace@example.com', 'Rename the database host', blog('postgres'), 1)
 project.save(`RESTIC_REPOSITORY=${lab.folder}/repository\nRESTIC_PASSWORD=lantern\n`, '../backups.env')
 await project.run('backup enable ../backups.env')
 await project.run('backup create blog')
 await takePictures(visitor, { stack: 'stack/blog' })
 await project.run('backup disable')
 await project.run('stack rm blog')
+await store.deploy(0.01)
+await sleep(WARM_UP_MS)
+await visitor.go('service/store_web')
+await visitor.sees(/CPU limit/, '.verdict')
+await takePictures(visitor, { 'slow-service': 'service/store_web' })
+await traffic[Symbol.asyncDispose]()
+await project.run('stack rm store')
 
 await eventually('their end', WARM_UP_MS, async () => !(await lab.ok(5, 'ps', '-a')).includes('shop_api') || undefined)
 await sleep(SETTLE_MS)

@@ -164,7 +164,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/dashboard', {
     covers: `src/dashboard src/api/dashboard src/http/live src/http/terminal src/daemon/load manager/live
       manager/load`,
-    tests: 'live-feed:70 dashboard-views:140 dashboard-guards:10 dashboard-data:80 dashboard:220 stack-page:140',
+    tests: `live-feed:70 dashboard-views:140 dashboard-guards:10 dashboard-data:80 dashboard:220 stack-page:140
+      service-page:170`,
   }),
   row('long/engine', {
     covers: 'agent/engine agent/disk agent/monitor agent/trees src/system src/http/server src/cli/terminal',

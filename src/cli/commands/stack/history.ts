@@ -31,7 +31,7 @@ export const STACK_HISTORY = command({
         Services: String(Services.length),
         State: Outcome?.State ?? (Unapproved ? 'failed' : Unconfirmed ? 'unknown' : 'succeeded'),
         Reason: printableLine([Outcome?.Service, Outcome?.Reason].filter(Boolean).join(': ')),
-        Message: withRotations(Message || (Commit?.Subject ?? ''), revision),
+        Message: withRotations(Message || (Commit?.Subject ?? printableLine(Origin?.Subject ?? '')), revision),
         ...(hasCommits && {
           Commit: Commit === undefined ? commitOf(Origin) : shortId(Commit),
           CommitID: Commit?.ID ?? Origin?.Commit ?? '',

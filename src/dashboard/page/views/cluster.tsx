@@ -6,7 +6,7 @@ import { outageHeadline } from '../../model/troubles.ts'
 import { counted, percent, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
-import { Chart, RangeChoice } from '../load-chart.tsx'
+import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import { Gauge, Heading, More, Panel, FetchError } from '../components.tsx'
 import { TroubleDetails, TroubleLines, Prose } from '../trouble-list.tsx'
 import { NodeMap } from './node-map.tsx'
@@ -94,20 +94,11 @@ function ClusterLoad(): VNode {
   return (
     <Panel title="Load" side={<RangeChoice />}>
       <Gauge value={latest ? percent(latest[1] / cpus) : '–'} text={`of ${counted(cpus, 'CPU')}`}>
-        <Chart
-          samples={samples}
-          of="cpu"
-          limit={cpus}
-          print={used => percent(used / cpus)}
-          reserved={total(node => node.reservedCpus)}
-        />
+        <LoadChart samples={samples} of="CPU" capacity={cpus} reserved={total(node => node.reservedCpus)} />
       </Gauge>
       <Gauge value={latest ? percent(latest[2] / bytes) : '–'} text={`of ${size(bytes)}`}>
-        <Chart samples={samples} of="memory" limit={bytes} print={size} reserved={total(node => node.reservedBytes)} />
+        <LoadChart samples={samples} of="memory" capacity={bytes} reserved={total(node => node.reservedBytes)} />
       </Gauge>
-      <p class="legend">
-        <i class="dashed" /> reserved by services
-      </p>
     </Panel>
   )
 }

@@ -1,4 +1,6 @@
 import type { VNode } from 'preact'
+import type { Diagnosis } from '../../../features/diagnosis/model.ts'
+import { RevisionEffect } from '../../../features/diagnosis/page/figures.tsx'
 import type { Phase } from '../../model/cluster-state.ts'
 import { changedValues, changeSummary, type Deployment } from '../../model/deployments.ts'
 import { stackPath } from '../../model/stacks.ts'
@@ -19,11 +21,13 @@ interface DeploymentsProps {
   readonly stack: string
   /** Newest first. */
   readonly deployments: readonly Deployment[]
+  /** Of the services that have visitors. */
+  readonly diagnoses: readonly Diagnosis[]
   readonly onChange: () => void
 }
 
 /** A stack's history: who deployed which commit, how it ended, and what it changed. */
-export function Deployments({ stack, deployments, onChange }: DeploymentsProps): VNode {
+export function Deployments({ stack, deployments, diagnoses, onChange }: DeploymentsProps): VNode {
   const [newest] = deployments
   return (
     <Panel title="Deployments">
@@ -37,6 +41,9 @@ export function Deployments({ stack, deployments, onChange }: DeploymentsProps):
               <div>
                 <Outcome deployment={deployment} />
                 {at < deployments.length - 1 && <Changes stack={stack} revision={deployment.number} />}
+                {diagnoses.map(diagnosis => (
+                  <RevisionEffect diagnosis={diagnosis} revision={deployment.number} />
+                ))}
               </div>
               {at > 0 && deployment.state !== 'failed' && (
                 <RollBackStack stack={stack} newest={newest} revision={deployment.number} onChange={onChange} />

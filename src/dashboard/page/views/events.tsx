@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import type { EventRow } from '../../../api/dashboard/live.ts'
 import { foldRepeats } from '../../model/cluster-state.ts'
 import { timeOfDay } from '../../model/format.ts'
+import { auditText } from '../../model/audit-text.ts'
 import { useDashboard, useGet } from '../dashboard.ts'
 import { Choice, Heading, Panel } from '../components.tsx'
 import { usePages } from '../pagination.tsx'
@@ -26,18 +27,12 @@ export function EventsView(): VNode {
   const [filter, setFilter] = useState<keyof typeof FILTERS>('all')
   const [text, setText] = useState('')
   const audit = useGet(`/shoal/audit?limit=${REQUESTS_MAX}`, Math.floor(nowMs / REFRESH_MS))
-  const requests = (audit.value ?? []).map(({ Time, Who, Via, Action, Object: id, Status }): Row => {
-    const object = (state.services.get(id) ?? state.nodes.get(id))?.name ?? id
-    const outcome = Status >= 400 ? `, refused with status ${Status}` : ''
-    const way = Via.endsWith('dashboard') ? 'dashboard' : Via
+  const requests = (audit.value ?? []).map((entry): Row => {
+    const { Time, Who, Object: id, Status } = entry
+    const task = state.tasks.get(id)
+    const object = state.services.get(task?.serviceId ?? id) ?? state.nodes.get(id)
     const tone = Status >= 400 ? 'failure' : 'change'
-    return {
-      atMs: Date.parse(Time),
-      kind: 'request',
-      name: Who,
-      text: `${Action} ${object}, via ${way}${outcome}`,
-      tone,
-    }
+    return { atMs: Date.parse(Time), kind: 'request', name: Who, text: auditText(entry, object?.name), tone }
   })
   const matching = [...state.events.toReversed(), ...requests]
     .filter(row => FILTERS[filter](row) && `${row.name} ${row.text}`.toLowerCase().includes(text.trim().toLowerCase()))
@@ -63,7 +58,7 @@ export function EventsView(): VNode {
         {pager}
       </div>
       {audit.error !== undefined && <p class="banner">The audit log cannot be read: {audit.error}</p>}
-      {rows.length === 0 && <p class="dim">No events</p>}
+      {rows.length === 0 && audit.value && <p class="dim">No events</p>}
       {[...new Set(rows.map(dayOf))].map(day => (
         <Panel key={day} title={day}>
           <ol class="timeline">
@@ -74,7 +69,7 @@ export function EventsView(): VNode {
                   <time>{timeOfDay(atMs)}</time>
                   <i class={tone} />
                   <div>
-                    <b>{name}</b> <small>{kind}</small> <span class="dim">{text}</span>
+                    <b>{name}</b> {kind !== 'request' && <small>{kind}</small>} <span class="dim">{text}</span>
                   </div>
                 </li>
               ))}

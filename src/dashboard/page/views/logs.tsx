@@ -6,7 +6,7 @@ import { levelOf, lineFilter, type Level } from '../../model/log-lines.ts'
 import type { LogSearch } from '../../model/log-search.ts'
 import { shortName } from '../../model/overview.ts'
 import { counted, timeOfDay } from '../../model/format.ts'
-import { useDashboard, useLogs } from '../dashboard.ts'
+import { linkTo, useDashboard, useLogs } from '../dashboard.ts'
 import { download } from '../download.ts'
 import { Button, Choice, Heading, Icon } from '../components.tsx'
 
@@ -26,6 +26,11 @@ export function logsLink(sources: readonly string[], text = '', level = 'all'): 
 
 export function searchLink(search: Partial<LogSearch>): string {
   return `#/search?${new URLSearchParams(Object.entries(search).filter(([, value]) => value !== '')).toString()}`
+}
+
+/** A link to the access log of a service or host name. */
+export function requestsLink(target: string, which: 'all' | 'errors' | 'unanswered'): string {
+  return `${linkTo('requests', target)}?which=${which}`
 }
 
 /** The CSS class that gives a task's name a stable colour. */

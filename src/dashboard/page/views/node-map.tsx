@@ -14,8 +14,11 @@ const NAMED_MAX = 12
 const DOTTED_MAX = 150
 const TASKS_SHOWN_MAX = 40
 const UNHEALTHY_SHOWN_MAX = 40
+/** From this share of a node's CPUs or memory, its bar is amber. */
+const BUSY_SHARE = 0.9
 const SHADES = ['reserved', 'memory', 'CPU'] as const
 
+const toneOf = (used: number): string => (used >= BUSY_SHARE ? 'warning' : '')
 const isDown = ({ node }: NodeSummary): boolean => node.state === 'down'
 /** `node.disk` is set only if the node is short of disk space. */
 const isUnhealthy = ({ node, slots }: NodeSummary): boolean =>
@@ -177,10 +180,14 @@ function NodeCard({ summary, zone }: { readonly summary: NodeSummary; readonly z
       ) : (
         <div class="meters">
           <small>CPU</small>
-          <Meter used={cpus / node.cpus} reserved={reservedCpus / node.cpus} />
+          <Meter used={cpus / node.cpus} reserved={reservedCpus / node.cpus} tone={toneOf(cpus / node.cpus)} />
           <small>{sample ? percent(cpus / node.cpus) : '–'}</small>
           <small>Memory</small>
-          <Meter used={bytes / node.memoryBytes} reserved={reservedBytes / node.memoryBytes} />
+          <Meter
+            used={bytes / node.memoryBytes}
+            reserved={reservedBytes / node.memoryBytes}
+            tone={toneOf(bytes / node.memoryBytes)}
+          />
           <small>{sample ? size(bytes) : '–'}</small>
           <small>Disk</small>
           <Meter used={disk ?? 0} tone={node.disk ? 'warning' : ''} />

@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import type { NodeSummary, Slot } from '../../model/overview.ts'
 import { counted, duration, percent, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
-import { Chart, RangeChoice } from '../load-chart.tsx'
+import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
 import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../components.tsx'
 import { SubjectTroubles } from '../trouble-list.tsx'
@@ -66,27 +66,13 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
           {(!isDown || latest) && (
             <div class="thirds">
               <Panel title="CPU" side={<b>{latest ? percent(latest[1] / node.cpus) : '–'}</b>}>
-                <Chart
-                  isTall
-                  samples={samples}
-                  of="cpu"
-                  print={used => percent(used / node.cpus)}
-                  limit={node.cpus}
-                  reserved={reservedCpus}
-                />
+                <LoadChart samples={samples} of="CPU" capacity={node.cpus} reserved={reservedCpus} />
               </Panel>
               <Panel title="Memory" side={<b>{latest ? size(latest[2]) : '–'}</b>}>
-                <Chart
-                  isTall
-                  samples={samples}
-                  of="memory"
-                  print={size}
-                  limit={node.memoryBytes}
-                  reserved={reservedBytes}
-                />
+                <LoadChart samples={samples} of="memory" capacity={node.memoryBytes} reserved={reservedBytes} />
               </Panel>
               <Panel title="Disk" side={<b>{latest?.[3] === undefined ? '–' : percent(latest[3])}</b>}>
-                <Chart isTall samples={samples} of="disk" print={percent} limit={1} />
+                <LoadChart samples={samples} of="disk" />
               </Panel>
             </div>
           )}

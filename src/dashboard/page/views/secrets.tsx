@@ -1,15 +1,19 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
-import { consumersOf, decodeData, isManaged, type Consumer } from '../../model/secrets.ts'
+import { useRoutes } from '../../../features/ingress/page/routes.tsx'
+import { consumersOf, decodeData, isManaged, otherUsesOf, type Consumer } from '../../model/secrets.ts'
 import { counted } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useHasRole } from '../dashboard.ts'
+import { RemoveButton } from '../dialog.tsx'
+import { request } from '../session.ts'
 import { Heading, Missing, Panel, Table, FetchError, When } from '../components.tsx'
 import { CreateSecret, RotateSecret } from '../secret-actions.tsx'
 
 /** Lists secrets and configs with the services that mount them. */
 export function SecretsView(): VNode {
-  const { state } = useDashboard()
+  const { session, state } = useDashboard()
+  const { routes, error: routesError } = useRoutes()
   const isAdmin = useHasRole('admin')
   const [changes, setChanges] = useState(0)
   const onChange = (): void => setChanges(count => count + 1)
@@ -18,38 +22,53 @@ export function SecretsView(): VNode {
   const secrets = useGet('/secrets', trigger)
   const configs = useGet('/configs', trigger)
   const services = useGet('/services', trigger)
-  const error = secrets.error ?? configs.error ?? services.error
+  const error = secrets.error ?? configs.error ?? services.error ?? routesError
   const heading = (text?: string): VNode => (
     <Heading title="Secrets and configs" text={text}>
       {isAdmin && <CreateSecret onChange={onChange} />}
     </Heading>
   )
   const { value: all } = services
-  if (secrets.value === undefined || configs.value === undefined || all === undefined)
+  if (secrets.value === undefined || configs.value === undefined || all === undefined || routes === undefined)
     return (
       <>
-        {heading()}
+        {heading(error === undefined ? 'Loading…' : undefined)}
         <FetchError what="Secrets and configs" error={error} />
       </>
     )
   return (
     <>
       {heading(`${counted(secrets.value.length, 'secret')}, ${counted(configs.value.length, 'config')}`)}
-      <List title="Secrets" columns={['Secret', 'Mounted by', 'Changed', ...(isAdmin ? ['Value'] : [])]}>
+      <List title="Secrets" columns={['Secret', 'Used by', 'Changed', ...(isAdmin ? ['Actions'] : [])]}>
         {managedLast(byName(secrets.value)).map(secret => {
           const consumers = consumersOf('secret', secret, all)
           const { Name, Driver } = secret.Spec ?? {}
+          const otherUses = otherUsesOf(secret, routes, all)
+          const isUnused = consumers.length + otherUses.length === 0 && !isManaged(secret)
           const source = isManaged(secret) ? 'Shoal' : Driver?.Name
           return (
             <tr key={Name}>
               <th scope="row">{Name}</th>
-              <Usage consumers={consumers} changedAt={secret.UpdatedAt} />
+              <Usage
+                consumers={consumers}
+                otherUses={otherUses.length === 0 && isManaged(secret) ? ['Shoal'] : otherUses}
+                changedAt={secret.UpdatedAt}
+              />
               {isAdmin && (
                 <td>
                   {source ? (
                     <span class="dim">from {source}</span>
                   ) : (
                     <RotateSecret {...{ secret, consumers, onChange }} />
+                  )}{' '}
+                  {isUnused && (
+                    <RemoveButton
+                      verb="Remove"
+                      what={`the secret ${Name}`}
+                      onSubmit={async () => request(session, 'DELETE', `/secrets/${secret.ID}`).then(onChange)}
+                    >
+                      Its value is lost, with all earlier versions. Backups that were made with it need that value.
+                    </RemoveButton>
                   )}
                 </td>
               )}
@@ -57,7 +76,7 @@ export function SecretsView(): VNode {
           )
         })}
       </List>
-      <List title="Configs" columns={['Config', 'Mounted by', 'Changed']}>
+      <List title="Configs" columns={['Config', 'Used by', 'Changed']}>
         {byName(configs.value).map(config => (
           <tr key={config.ID}>
             <th scope="row">
@@ -103,10 +122,11 @@ function List({ title, columns, children }: ListProps): VNode {
 
 interface UsageProps {
   readonly consumers: readonly Consumer[]
+  readonly otherUses?: readonly string[]
   readonly changedAt: string | undefined
 }
 
-function Usage({ consumers, changedAt }: UsageProps): VNode {
+function Usage({ consumers, otherUses = [], changedAt }: UsageProps): VNode {
   return (
     <>
       <td>
@@ -120,7 +140,10 @@ function Usage({ consumers, changedAt }: UsageProps): VNode {
             )}
           </div>
         ))}
-        {consumers.length === 0 && <span class="dim">no service</span>}
+        {otherUses.map(use => (
+          <div>{use}</div>
+        ))}
+        {consumers.length + otherUses.length === 0 && <span class="dim">no service</span>}
       </td>
       <td class="dim">{changedAt && <When time={changedAt} />}</td>
     </>

@@ -1,16 +1,18 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Resources, ServiceRow } from '../../../api/dashboard/live.ts'
+import { shortDigests } from '../../../api/dashboard/short-digests.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { failureReason, isAtRest, isUpdating, shortFailure } from '../../model/health.ts'
 import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
 import { specChanges } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useLoad, useLogs, useHasRole } from '../dashboard.ts'
-import { Chart, RangeChoice } from '../load-chart.tsx'
+import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import {
   Choice,
   Facts,
+  FetchError,
   Gauge,
   Heading,
   HealthTag,
@@ -27,7 +29,11 @@ import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
 import { LogLines, logsLink, searchLink } from './logs.tsx'
 import { Rollout } from './rollout.tsx'
 import { Mounts, Variables } from './service-settings.tsx'
-import { Addresses } from '../../../features/ingress/page.tsx'
+import type { Diagnosis } from '../../../features/diagnosis/model.ts'
+import { DiagnosisCharts } from '../../../features/diagnosis/page/charts.tsx'
+import { DeploymentTable, PathTable, TaskRequests } from '../../../features/diagnosis/page/figures.tsx'
+import { isTroubled, useDiagnosis, Verdict } from '../../../features/diagnosis/page/verdict.tsx'
+import { Addresses } from '../../../features/ingress/page/routes.tsx'
 
 /** Row limit of the task table. If there are more tasks, those that are not running come first. */
 const ROWS_MAX = 100
@@ -52,6 +58,8 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
   const { service, running, wanted } = summary
   const { update, updateRule } = service
   const { isStale } = useDashboard()
+  const { value: diagnosis, error } = useDiagnosis(service.id)
+  const mayScale = useHasRole('operator')
   // `whole` is the full service object from the API. The role check fails only if the host is no manager.
   const { value: whole } = useGet(useHasRole('viewer') ? `/services/${service.id}` : undefined, service.version)
   return (
@@ -66,11 +74,11 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
           <>
             {isStale && 'Last known: '}
             {!isAtRest(summary.health) && `${running} of ${counted(wanted, 'task')} running · `}
-            <code>{service.image}</code>
+            <code>{shortDigests(whole?.Spec?.TaskTemplate?.ContainerSpec?.Image ?? service.image)}</code>
           </>
         }
       >
-        <Scale service={service} />
+        {mayScale && service.replicas !== undefined && <Scale service={service} />}
         <a class="button" href={logsLink([service.name])}>
           Logs
         </a>
@@ -79,16 +87,21 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         <Edit service={service}>Edit…</Edit>
       </Heading>
       <SubjectTroubles id={service.id} />
+      <FetchError what="The diagnosis" error={error} />
+      {diagnosis && error === undefined && <Verdict diagnosis={diagnosis} isExplained={summary.health.reason !== ''} />}
       <div class="columns">
-        <div>
+        <div class={diagnosis && isTroubled(diagnosis) ? 'troubled' : ''}>
           <LastLines summary={summary} />
           {isUpdating(service) && <Rollout summary={summary} />}
-          <Tasks summary={summary} />
-          {whole?.Spec && <Variables spec={whole.Spec} />}
+          {diagnosis && <DiagnosisCharts diagnosis={diagnosis} />}
+          <Tasks summary={summary} diagnosis={diagnosis} />
+          {diagnosis && <DeploymentTable diagnosis={diagnosis} />}
+          {diagnosis && <PathTable diagnosis={diagnosis} />}
+          {whole?.Spec && <Variables service={service} spec={whole.Spec} />}
           {whole?.Spec && <Mounts spec={whole.Spec} />}
         </div>
         <div>
-          <ServiceLoad summary={summary} />
+          <ServiceLoad summary={summary} hasRangeChoice={diagnosis === undefined} />
           <Changes whole={whole} />
           <Addresses services={[service]} />
           <Panel title="Updates">
@@ -162,7 +175,12 @@ function LastLines({ summary: { service, health, troubles } }: { readonly summar
   )
 }
 
-function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSummary }): VNode {
+interface TasksProps {
+  readonly summary: ServiceSummary
+  readonly diagnosis: Diagnosis | undefined
+}
+
+function Tasks({ summary: { service, slots }, diagnosis }: TasksProps): VNode {
   const { state, overview, nowMs } = useDashboard()
   const [which, setWhich] = useState<'current' | 'ended'>('current')
   const ordered =
@@ -181,10 +199,12 @@ function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSumma
     rows.flatMap(({ task }) => (task.phase === 'running' ? [`task:${task.id}`] : [])),
     [`service:${service.id}`],
   )
+  const hasRequests = diagnosis?.IsRouted === true && which === 'current'
+  const columns = ['Task', 'Version', 'Node', 'CPU', 'Memory', ...(hasRequests ? ['Responses'] : []), 'State']
   const side = <Choice label="Which tasks" options={['current', 'ended']} value={which} onChange={setWhich} />
   return (
     <Panel title="Tasks" side={side}>
-      <Table label="Tasks" columns={['Task', 'Version', 'Node', 'CPU', 'Memory', 'State']}>
+      <Table label="Tasks" columns={columns}>
         {rows.map(({ slot, task }) => {
           const sample = task.phase === 'running' ? state.latest.get(`task:${task.id}`) : undefined
           return (
@@ -211,6 +231,7 @@ function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSumma
               </td>
               <td>{sample?.[1].toFixed(2) ?? '–'}</td>
               <td>{sample ? size(sample[2]) : '–'}</td>
+              {hasRequests && <TaskRequests diagnosis={diagnosis} taskId={task.id} />}
               <td class="dim wrap">
                 {task.phase === 'failed' ? shortFailure(task, service) : task.state}, {duration(nowMs - task.sinceMs)}
                 {task.hasEnded && ' ago'}
@@ -234,26 +255,24 @@ function SlotNote({ slot: { phase, task, failures, service } }: { readonly slot:
   return task.error === '' || task.hasEnded ? null : <div>{task.error}</div>
 }
 
-/** The total load of the service's tasks, compared with the load before the last update. */
-function ServiceLoad({ summary: { service, slots, running } }: { readonly summary: ServiceSummary }): VNode {
+/** The total load of the service's tasks, which workers and nodes of earlier versions also report. */
+function ServiceLoad({
+  summary: { service, running },
+  hasRangeChoice,
+}: {
+  readonly summary: ServiceSummary
+  readonly hasRangeChoice: boolean
+}): VNode {
   const { state } = useDashboard()
   const [latest, samples] = [state.latest.get(`service:${service.id}`), state.history.get(`service:${service.id}`)]
-  // Compare only in the 1h range: longer ranges hold averages, which may overlap the update.
-  const before =
-    state.range === '1h' ? samples?.findLast(([atMs]) => atMs < (service.update?.startedMs ?? 0)) : undefined
-  const failures = slots.reduce((sum, slot) => sum + slot.failures.length, 0)
   return (
-    <Panel title="Load of all tasks" side={<RangeChoice />}>
-      <Gauge value={latest?.[1].toFixed(2) ?? '–'} text={before ? `CPUs, was ${before[1].toFixed(2)}` : 'CPUs'}>
-        <Chart samples={samples} of="cpu" print={cpus => cpus.toFixed(2)} reserved={service.reserved.cpus * running} />
+    <Panel title="Load of all tasks" side={hasRangeChoice && <RangeChoice />}>
+      <Gauge value={latest?.[1].toFixed(2) ?? '–'} text="CPUs">
+        <LoadChart samples={samples} of="CPU" reserved={service.reserved.cpus * running} />
       </Gauge>
-      <Gauge value={latest ? size(latest[2]) : '–'} text={before ? `was ${size(before[2])}` : 'memory'}>
-        <Chart samples={samples} of="memory" print={size} reserved={service.reserved.memoryBytes * running} />
+      <Gauge value={latest ? size(latest[2]) : '–'} text="memory">
+        <LoadChart samples={samples} of="memory" reserved={service.reserved.memoryBytes * running} />
       </Gauge>
-      <p class="legend">
-        {before && '"Was" is before the last update. '}
-        {failures > 0 && `${counted(failures, 'recent failure')} of the current version.`}
-      </p>
     </Panel>
   )
 }

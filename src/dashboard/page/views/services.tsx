@@ -7,7 +7,7 @@ import { Find } from '../find.tsx'
 import { Heading, HealthTag, Meter, Panel, Table } from '../components.tsx'
 import { Scale } from '../service-actions.tsx'
 import { FollowLine, useFollows } from '../../../features/follow/page.tsx'
-import { useAddresses } from '../../../features/ingress/page.tsx'
+import { useAddresses } from '../../../features/ingress/page/routes.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']
 

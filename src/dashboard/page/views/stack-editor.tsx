@@ -43,6 +43,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
   const [edited, setEdited] = useDraft(stack)
   const [name, setName] = useState(stack)
   const [shouldPrune, setShouldPrune] = useState(false)
+  const [isUncovered, setUncovered] = useState(edited !== undefined)
   const [error, setError] = useState('')
   const text = edited ?? deployedFile.value?.File ?? (stack === '' ? EXAMPLE : '')
   const post = async <T extends StackPlan | StackDeployed>(
@@ -89,6 +90,13 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
       </Button>
     </>
   )
+  // As on a service's page, values appear only on request. Masking them in the text would deploy the masks.
+  if (stack !== '' && !isUncovered && /^ +environment:/m.test(text))
+    return (
+      <Panel title={`${stack}.yaml`} side={<Button onClick={() => setUncovered(true)}>Show the file</Button>}>
+        <p class="dim">It has the values of variables, which may be passwords.</p>
+      </Panel>
+    )
   const lines = text.split('\n')
   return (
     <Panel title={stack === '' ? 'New stack' : `${stack}.yaml`} side={side}>

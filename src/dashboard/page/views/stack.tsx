@@ -1,7 +1,8 @@
 import type { VNode } from 'preact'
 import { StackBackups } from '../../../features/cluster-backups/page.tsx'
+import { useDiagnoses } from '../../../features/diagnosis/page/figures.tsx'
 import { FollowLine, useFollows } from '../../../features/follow/page.tsx'
-import { Addresses, useAddresses } from '../../../features/ingress/page.tsx'
+import { Addresses, useAddresses, useRoutes } from '../../../features/ingress/page/routes.tsx'
 import { deploymentsOf } from '../../model/deployments.ts'
 import { shortName } from '../../model/overview.ts'
 import { stackPath, stackSummaries, type StackSummary } from '../../model/stacks.ts'
@@ -32,6 +33,10 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
   const [newest, earlier] = deployments
   const follow = useFollows().find(({ Stack }) => Stack === name)
   const addressesOf = useAddresses()
+  const { routes = [] } = useRoutes()
+  const diagnoses = useDiagnoses(
+    services.flatMap(({ service }) => (routes.some(({ Service }) => Service === service.name) ? service.id : [])),
+  )
   useLoad(['service:*'], [])
   const title = (
     <>
@@ -62,7 +67,9 @@ function StackPage({ stack }: { readonly stack: StackSummary }): VNode {
         <ServiceTable stack={name} services={services} addressesOf={addressesOf} />
       </Panel>
       <div class="columns">
-        <div>{value && <Deployments stack={name} deployments={deployments} onChange={refresh} />}</div>
+        <div>
+          {value && <Deployments stack={name} deployments={deployments} diagnoses={diagnoses} onChange={refresh} />}
+        </div>
         <div>
           <Addresses services={services.map(({ service }) => service)} />
           {isAdmin && <StackBackups stack={name} />}

@@ -5,7 +5,7 @@ import { failureReason, isOverLimit } from '../../model/health.ts'
 import type { Slot } from '../../model/overview.ts'
 import { counted, duration, sentence, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useHasRole, useLoad, useLogs } from '../dashboard.ts'
-import { Chart } from '../load-chart.tsx'
+import { LoadChart } from '../load-chart.tsx'
 import { Button, Facts, Gauge, Heading, Mark, Meter, Missing, outageClass, Panel, Table } from '../components.tsx'
 import { Edit } from '../service-actions.tsx'
 import { LogLines, logsLink } from './logs.tsx'
@@ -140,10 +140,15 @@ function Attempts({ slot: { service, task, attempts, failures, name } }: { reado
         <div>
           <Panel title="Load" side={failure === undefined ? 'up to an hour' : 'before the failure'}>
             <Gauge value={cpus?.toFixed(2) ?? '–'} text="CPUs">
-              <Chart samples={samples} of="cpu" limit={service.limit.cpus} reserved={task.reservedCpus} />
+              <LoadChart samples={samples} of="CPU" limit={service.limit.cpus} reserved={task.reservedCpus} />
             </Gauge>
             <Gauge value={bytes === undefined ? '–' : size(bytes)} text="memory">
-              <Chart samples={samples} of="memory" limit={service.limit.memoryBytes} reserved={task.reservedBytes} />
+              <LoadChart
+                samples={samples}
+                of="memory"
+                limit={service.limit.memoryBytes}
+                reserved={task.reservedBytes}
+              />
             </Gauge>
           </Panel>
           <Panel title="Details">

@@ -1,8 +1,12 @@
+import { make } from '../../../api/codec/codec.ts'
 import { ROLES, type Role } from '../../../api/dashboard/access.ts'
 import { SIGN_ON_PATH, type SignOnJson, type GateJson } from '../../../api/engine/access-json.ts'
-import type { AccessState, SignOn } from '../../../api/generated/access.ts'
+import type { AccessState, AccessToken, SignOn } from '../../../api/generated/access.ts'
+import { sentence } from '../../../api/swarm/trouble/new-trouble.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
+import { Deadline } from '../../../daemon/task-access/deadline.ts'
 import { signGrant } from '../../../dashboard/gate/grants.ts'
 import { admin, ADMIN, ANYONE, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { object, STRING_MAP, STRINGS } from '../../../http/json/shape.ts'
@@ -23,6 +27,10 @@ const STATE_COOKIE = '__Host-shoal-sign-on'
 const COOKIE_SECONDS = 600
 /** Lifetime of the sign-in link. Short, because the page redeems it at once and it may stay in the browser history. */
 const SIGN_IN_LINK_LIFETIME_MS = 60_000
+/** Lifetime of a session that could not be stored. Short, because nobody can list it, or revoke it alone. */
+const UNRECORDED_SESSION_MS = 15 * 60_000
+const RECORD_TIMEOUT_MS = 10_000
+const RECORD_POLL_MS = 50
 
 /** Routes for the single sign-on settings, and for the browser's sign-in flow. */
 export function signOnRoutes(deps: OidcDeps): RuledRoute[] {
@@ -57,7 +65,8 @@ async function startSignIn({ store, issuers }: OidcDeps, request: ApiRequest): P
   return redirectWithCookie(url, secrets)
 }
 
-async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiRequest): Promise<Reply> {
+async function handleCallback(deps: OidcDeps, request: ApiRequest): Promise<Reply> {
+  const { store, issuers, clock, random } = deps
   const returned = new URL(`${requireDashboardOrigin(request)}${CALLBACK_PATH}`)
   for (const name of ['code', 'state', 'iss', 'error', 'error_description'])
     if (request.query.text(name) !== '') returned.searchParams.set(name, request.query.text(name))
@@ -68,13 +77,34 @@ async function handleCallback({ store, issuers, clock }: OidcDeps, request: ApiR
     await import('../node/sign-on.ts')
   ).completeSignOn(await issuers(), settings, { returned, secrets })
   const nowMs = clock.nowMs()
-  const grant = {
+  const session = make('AccessToken', {
     ...person,
-    untilMs: nowMs + settings.lifetimeMs,
-    linkUntilMs: nowMs + SIGN_IN_LINK_LIFETIME_MS,
-    ids: [settings.id],
-  }
+    id: createId(random),
+    signOnId: settings.id,
+    createdAtMs: nowMs,
+    expiresAtMs: nowMs + settings.lifetimeMs,
+  })
+  const validity = (await recordSession(deps, session, request.signal))
+    ? { untilMs: session.expiresAtMs, ids: [session.id, settings.id] }
+    : { untilMs: Math.min(session.expiresAtMs, nowMs + UNRECORDED_SESSION_MS), ids: [settings.id] }
+  const grant = { ...person, ...validity, linkUntilMs: nowMs + SIGN_IN_LINK_LIFETIME_MS }
   return redirectWithCookie(`/#${signGrant(state.key, 'link', grant)}`, '')
+}
+
+/** Stores a session, and waits until this manager has it, since the page redeems its link at once. */
+async function recordSession({ store, clock }: OidcDeps, token: AccessToken, outer: AbortSignal): Promise<boolean> {
+  using deadline = new Deadline(clock, RECORD_TIMEOUT_MS, outer)
+  const { signal } = deadline
+  const hasArrived = async (): Promise<boolean> =>
+    (await store.getLocal(signal)).tokens.some(({ id }) => id === token.id)
+  try {
+    await store.change({ token }, signal)
+    await poll(hasArrived, { clock, intervalMs: RECORD_POLL_MS, signal })
+    return true
+  } catch {
+    // People need the dashboard most when the cluster has no leader, so the sign-in goes on.
+    return false
+  }
 }
 
 /** Redirects the browser and sets the state cookie. Empty `secrets` delete the cookie. */
@@ -84,10 +114,22 @@ function redirectWithCookie(Location: string, secrets: string): Reply {
   return { kind: 'empty', status: 303, headers: { Location, 'Set-Cookie': cookie } }
 }
 
-/** Renders an error as plain text, since a person sees it in the browser. */
+/** Renders an error as a page, since a person sees it in the browser. */
 function errorPage(error: unknown): Reply {
-  const body = `${messageOf(error)}\n\nOpen the dashboard's address to try again.\n`
-  const headers = { 'Content-Type': 'text/plain; charset=utf-8' }
+  const reason = sentence(messageOf(error)).replaceAll('&', '&amp;').replaceAll('<', '&lt;')
+  const body = `<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Shoal</title>
+<link rel="icon" href="/icon.svg">
+<link rel="stylesheet" href="/app.css">
+<main class="signed-out">
+<h1>You are not signed in</h1>
+<p>${reason}</p>
+<p><a class="button primary" href="/">Back to the sign-in</a></p>
+</main>
+`
+  const headers = { 'Content-Type': 'text/html; charset=utf-8' }
   return { kind: 'text', status: errorReply(error).status, body, headers }
 }
 

@@ -1,12 +1,13 @@
 import { make } from '../../../api/codec/codec.ts'
-import { ROLES, type ApiRole } from '../../../api/dashboard/access.ts'
+import { ROLES, SESSION_PATH, type ApiRole } from '../../../api/dashboard/access.ts'
 import { TOKEN_PREFIX, type CreatedToken, type TokenJson, type TokenRequest } from '../../../api/engine/access-json.ts'
 import { WARNING_HEADER } from '../../../api/engine/warning-header.ts'
 import type { AccessToken } from '../../../api/generated/access.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
 import type { FeatureDeps } from '../../../daemon/feature.ts'
-import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
+import { admin, ADMIN, ruledRoute, VIEWER, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import { object, STRINGS } from '../../../http/json/shape.ts'
 import { empty, json } from '../../../http/server/reply.ts'
@@ -20,7 +21,7 @@ const CREATE_TOKEN_BODY = object({ Name: 'string', Role: 'string', Stacks: STRIN
 /** Whether the text is a name and safe to log. A user may paste the token itself in place of its name. */
 const isLoggableName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
 
-/** Routes that create, list and revoke tokens. Invitations are listed and revoked here too. */
+/** Routes that create, list and revoke tokens. Invitations and sessions are listed and revoked here too. */
 export function tokenRoutes(
   store: AccessStoreClient,
   { clock, random }: Pick<FeatureDeps, 'clock' | 'random'>,
@@ -28,7 +29,8 @@ export function tokenRoutes(
   return [
     ruledRoute('GET', '/shoal/tokens', ADMIN, async ({ signal }) => {
       const { tokens } = await store.get(signal)
-      return json(tokens.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map(toJson))
+      const listed = tokens.filter(({ signOnId, expiresAtMs }) => signOnId === undefined || expiresAtMs > clock.nowMs())
+      return json(listed.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map(toJson))
     }),
     ruledRoute('POST', '/shoal/tokens', { ...admin('token create'), isName: isLoggableName }, async request => {
       const body = await request.json<Partial<TokenRequest>>(CREATE_TOKEN_BODY)
@@ -71,6 +73,14 @@ export function tokenRoutes(
         }
       },
     ),
+    ruledRoute('DELETE', SESSION_PATH, { ...VIEWER, action: 'dashboard sign-out' }, async ({ caller, signal }) => {
+      const { tokens } = await store.get(signal)
+      const own = tokens.find(({ id, digest }) => id === caller?.ids?.[0] && digest.length === 0)
+      if (own === undefined)
+        throw new ShoalError('not-found', 'no-such-access', 'the cluster has no record of this session to revoke')
+      await store.change({ removedIds: [own.id], keepsCreated: true }, signal)
+      return empty(204)
+    }),
   ]
 }
 
@@ -82,9 +92,10 @@ function validateRoleAndStacks({ Role, Stacks = [] }: Partial<TokenRequest>): Pi
   return { role, stacks: [] }
 }
 
-function toJson({ id, name, digest, role, stacks, createdAtMs, expiresAtMs }: AccessToken): TokenJson {
+function toJson({ id, name, digest, signOnId, role, stacks, createdAtMs, expiresAtMs }: AccessToken): TokenJson {
+  const Kind = digest.length > 0 ? 'token' : signOnId === undefined ? 'invitation' : 'session'
   return {
-    ...{ ID: id, Name: name, Kind: digest.length === 0 ? 'invitation' : 'token', Role: role as ApiRole },
+    ...{ ID: id, Name: name, Kind, Role: role as ApiRole },
     ...{ Stacks: stacks, CreatedAt: timeText(createdAtMs), ExpiresAt: timeText(expiresAtMs) },
   }
 }

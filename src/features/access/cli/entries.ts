@@ -13,12 +13,12 @@ export const ACCESS_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['token ls', 'token list'],
-    summary: 'List tokens and invitations',
+    summary: 'List tokens, invitations, and people who are signed in',
     load: async () => (await import('./tokens.ts')).TOKEN_LIST,
   },
   {
     names: ['token rm', 'token remove', 'token revoke'],
-    summary: 'Revoke tokens and invitations, by name or id',
+    summary: 'Revoke tokens and invitations, or sign people out, by name or id',
     load: async () => (await import('./tokens.ts')).TOKEN_REMOVE,
   },
   {

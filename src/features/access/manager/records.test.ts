@@ -36,3 +36,27 @@ test('a token that removes its creator stays valid, with its own successors', as
 test('the successors of a token that removes itself stay valid', async () => {
   assert.equal(await tokensAfter({ removedIds: ['old'], callerId: 'old' }), 'root next ci other stranger')
 })
+
+test('a person keeps the ten newest sessions, until the settings of single sign-on change', async () => {
+  const { store } = await createTestStore()
+  const change = (fields: Partial<ChangeAccessRequest>): Promise<void> =>
+    store.update(tx => changeAccess(tx, { removedIds: [], ...fields }, 0))
+  const ids = (): readonly string[] => readAccessState(store.view()).tokens.map(({ id }) => id)
+  await change({
+    signOn: make('SignOn', { id: 'first' }),
+    token: make('AccessToken', { id: 'guest', name: 'ada', expiresAtMs: 1 }),
+  })
+  for (const [createdAtMs, name] of ['vic', ...Array<string>(11).fill('ada')].entries())
+    await change({
+      token: make('AccessToken', {
+        id: `${name}${createdAtMs}`,
+        name,
+        createdAtMs,
+        expiresAtMs: 99,
+        signOnId: 'first',
+      }),
+    })
+  assert.deepEqual([ids().length, ids().includes('ada1'), ids().includes('vic0')], [12, false, true])
+  await change({ signOn: make('SignOn', { id: 'second' }) })
+  assert.deepEqual(ids(), ['guest'])
+})

@@ -10,6 +10,8 @@ const TOKENS_MAX = 2_000
 const TRUSTS_MAX = 500
 /** Bounds the record of a token that is renewed with its predecessor again and again. */
 const CREATORS_MAX = 50
+/** A person's oldest session ends when one more begins, so that nobody can use up the room for tokens. */
+const SESSIONS_PER_PERSON_MAX = 10
 
 export const TOKEN = resourceKind({ type: 'token', message: 'AccessToken', countMax: TOKENS_MAX, bytesMax: 8_192 })
 export const TRUST = resourceKind({ type: 'trust', message: 'Trust', countMax: TRUSTS_MAX, bytesMax: 16_384 })
@@ -56,9 +58,22 @@ export function changeAccess(
       throw nameConflict('trust', trust.name)
     TRUST.put(tx, trust.id, withAllCreators(tx, trust))
   }
-  if (signOn === undefined) return
-  for (const { name } of SIGN_ON.list(tx)) SIGN_ON.remove(tx, name)
-  SIGN_ON.put(tx, signOn.id, signOn)
+  if (signOn !== undefined) {
+    for (const { name } of SIGN_ON.list(tx)) SIGN_ON.remove(tx, name)
+    SIGN_ON.put(tx, signOn.id, signOn)
+  }
+  removeEndedSessions(tx)
+}
+
+/** Removes the sessions of earlier single sign-on settings, and those beyond a person's limit. */
+function removeEndedSessions(tx: StoreTx): void {
+  const counts = new Map<string, number>()
+  for (const { name, value } of TOKEN.list(tx).toSorted((a, b) => b.value.createdAtMs - a.value.createdAtMs)) {
+    if (value.signOnId === undefined) continue
+    const count = (counts.get(value.name) ?? 0) + 1
+    counts.set(value.name, count)
+    if (SIGN_ON.get(tx, value.signOnId) === undefined || count > SESSIONS_PER_PERSON_MAX) TOKEN.remove(tx, name)
+  }
 }
 
 /** Names the whole chain, since a token in the middle of it may expire and be forgotten. */
@@ -82,7 +97,7 @@ function removeCreatedWith(tx: StoreTx, ids: readonly string[], callerId = ''): 
     }
 }
 
-/** Deletes all invitation records. Called on key rotation, which invalidates their signed links. */
+/** Deletes all records of invitations and sessions. Called on key rotation, which invalidates their signed links. */
 export function removeInvitations(tx: StoreTx): void {
   for (const { name, value } of TOKEN.list(tx)) if (value.digest.length === 0) TOKEN.remove(tx, name)
 }

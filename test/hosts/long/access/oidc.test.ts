@@ -8,6 +8,7 @@ import type { Session } from '../../../../src/api/dashboard/access.ts'
 import { shoalOk } from '../../../support/dashboard-lab.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { Lab, run } from '../../../support/lab.ts'
+import { eventually } from '../../../support/until.ts'
 import { Job, ORIGIN, SHOAL } from './tokens/job.ts'
 import { CLIENT, OidcProvider } from './tokens/provider.ts'
 
@@ -106,7 +107,7 @@ const setUp = (...flags: readonly string[]): Promise<string> =>
   admin('sso', 'set', '--issuer', provider.issuer, '--client-id', CLIENT.id, '--group', 'staff=viewer', ...flags)
 
 test('a wrong setting of single sign-on is named to the person who signs in', async () => {
-  assert.match(await visit('ada'), /single sign-on is not set up/)
+  assert.match(await visit('ada'), /<p>Single sign-on is not set up/)
   assert.match(await setUp(), /Redirect URI: +https:\/\/shoal\.example\.test\/shoal\/public\/sso\/callback/)
   assert.match(await visit('ada'), /invalid_client/)
   await setUp('--client-secret-file', file('secret'))
@@ -125,6 +126,33 @@ test('people get the highest role of their groups, until the settings change', a
   assert.equal(found.stdout, '')
   await admin('sso', 'rm')
   assert.equal(await statusWith(ada.Key, '/info'), '401')
+})
+
+test('one person is signed out by an admin, or signs out, and the others stay', async () => {
+  await setUp('--client-secret-file', file('secret'), '--scope', 'groups', '--group', 'ops=admin')
+  const [ada, adaElsewhere, vic, vicElsewhere] = [
+    await signIn('ada'),
+    await signIn('ada'),
+    await signIn('vic'),
+    await signIn('vic'),
+  ]
+  const statuses = async (): Promise<readonly string[]> =>
+    Promise.all([ada, adaElsewhere, vic, vicElsewhere].map(async ({ Key }) => statusWith(Key, '/info')))
+  assert.match(await admin('token', 'ls'), /ada +session +admin[^]*vic +session +viewer/)
+  const stream = join(lab.folder, 'events')
+  const flags = ['-sN', '--cacert', file('roots.pem'), '-D', stream, '--oauth2-bearer', ada.Key]
+  const streaming = job.run(0, ['sh', '-c', 'curl "$@"; true', 'sh', ...flags, `${ORIGIN}/events`])
+  await eventually('the stream', 60_000, async () => / 200/.exec(readFileSync(stream, 'utf8')) ?? undefined)
+  await admin('token', 'rm', 'ada')
+  await streaming
+  assert.deepEqual(await statuses(), ['401', '401', '200', '200'])
+  assert.equal(
+    await curl('-X', 'DELETE', '-w', '%{http_code}', '--oauth2-bearer', vic.Key, `${ORIGIN}/shoal/session`),
+    '204',
+  )
+  assert.deepEqual(await statuses(), ['401', '401', '401', '200'])
+  await admin('sso', 'rm')
+  assert.doesNotMatch(await admin('token', 'ls'), /session/)
 })
 
 test('people sign in whichever method the client has for its secret, and a wrong secret is named', async () => {

@@ -120,8 +120,8 @@ test('routes show their certificates, and the requests and errors of all nodes',
   await visitor.press('Services')
   await visitor.sees(/^web\s+1 \/ 1\s+busybox\S*\s+shop\.example\.test/m)
   await visitor.press('Routes')
-  await visitor.sees(/^refused\.example\.test\s*no task\s+shop_idle 0\/0\s+plain HTTP\s+3\s+0\s+3$/m)
-  await visitor.sees(/^shop\.example\.test\s+shop_web 1\/1\s+ends in \d+ days\s+3\s+3\s+0$/m)
+  await visitor.sees(/^refused\.example\.test\s*no task\s+shop_idle 0\/0\s+plain HTTP\s+3\s+0\s+3\s+0$/m)
+  await visitor.sees(/^shop\.example\.test\s+shop_web 1\/1\s+ends in \d+ days\s+3\s+3\s+0\s+0$/m)
   await shoal('service', 'update', '-d', '--label-rm', 'shoal.http.tls', 'shop_idle')
   await visitor.sees(
     /service shop_idle has no running task[^]*refused\.example\.test\s+none yet\s+\S.*\s+\d failures?: /,
@@ -171,7 +171,7 @@ test('an administrator tests channels and mutes a trouble; a viewer only sees th
   await viewer.press('Alerts')
   assert.doesNotMatch(
     await viewer.sees(/spare[^]*in [23] h/),
-    /Mute…|Mute all|End now|Test|Volumes|Routes|10\.99\.0\.254:/,
+    /Mute…|Mute all|End now|Test|Volumes|Access|10\.99\.0\.254:/,
   )
   await viewer.go('volumes')
   await viewer.sees(/for administrators/)
@@ -232,17 +232,17 @@ test('the load of earlier days outlives a killed daemon, for its node, its servi
   for (const view of ['service/shop_db', '']) {
     await visitor.go(view)
     await visitor.sees(view === '' ? /Managers/ : /Load of all tasks/)
-    await visitor.sees(/14d ago\s+highest 900 GiB/)
+    await visitor.sees(/highest 900 GiB/)
   }
   await visitor.press('24h')
-  assert.doesNotMatch(await visitor.sees(/24h ago\s+highest [\d.]+ [MG]iB/), /900 GiB/)
+  await visitor.sees(/^(?![^]*900 GiB)[^]*highest [\d.]+ [MG]iB/)
 })
 
 test('a full disk shows on the page of its node, whose load is still served', async () => {
   await lab.lab('exec', '3', 'dd', 'if=/dev/zero', `of=${dataOf(3)}/ballast`, 'bs=4k')
   await visitor.go('node/h3')
   await visitor.sees(/h3\s*disk (nearly )?full[^]*Disk\s+100 %/)
-  await visitor.sees(/24h ago\s+highest \d+ %/)
+  await visitor.sees(/highest \d+ %/)
   await assertSound('disk')
   await visitor.press(/^Cluster/)
   await visitor.sees(/disk/, '.troubles')

@@ -93,7 +93,7 @@ test('a service is scaled, and the events say who asked', async () => {
   await visitor.press('More replicas of shop_web')
   await visitor.sees(/5 of 5 tasks running/)
   await visitor.press('Events')
-  await visitor.sees(/root request\s+service scale shop_web, via dashboard/)
+  await visitor.sees(/root scaled the service shop_web, via dashboard/)
 })
 
 test('a task that cannot be placed shows what each node lacks', async () => {
@@ -175,6 +175,8 @@ test("a stack's file is changed, checked and deployed", async () => {
   await visitor.press('shop')
   await visitor.sees(/^shop/, 'h1')
   await visitor.press('Edit file')
+  await visitor.sees(/may be passwords/)
+  await visitor.press('Show the file')
   const editor = visitor.page.getByLabel('Stack file')
   const file = await eventually('the file', WAIT_MS, async () => (await editor.inputValue()) || undefined)
   await visitor.press('Check and deploy…')

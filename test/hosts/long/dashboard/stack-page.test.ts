@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import type { Browser } from 'playwright-core'
 import type { AuditEntry, Role } from '../../../../src/api/dashboard/access.ts'
 import { AcmeServer } from '../../../support/acme-server.ts'
-import { DESKTOP, launchBrowser, PHONE, Visitor } from '../../../support/browser.ts'
+import { launchBrowser, Visitor } from '../../../support/browser.ts'
 import { listener, WebReceiver } from '../../../support/channel-servers.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { forwardPort } from '../../../support/forward-port.ts'
@@ -124,23 +123,6 @@ async function call(visitor: Visitor, route: string): Promise<{ readonly status:
   }).then(async response => ({ status: response.status, text: await response.text() }))`)
 }
 
-/** WCAG AA in both themes and widths, no sideways scrolling, and no element made of a user's text. */
-async function assertSound(visitor: Visitor, name: string): Promise<void> {
-  const { page } = visitor
-  for (const [viewport, colorScheme] of [
-    [PHONE, 'dark'],
-    [DESKTOP, 'light'],
-  ] as const) {
-    await page.setViewportSize(viewport)
-    await page.emulateMedia({ colorScheme })
-    assert.deepEqual(await visitor.accessibilityFaults(), [], `${name}, ${colorScheme}`)
-    const folder = process.env['PICTURES']
-    const fullPage = (await page.locator('dialog').count()) === 0
-    if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}-${viewport.width}.png`), fullPage })
-  }
-  assert.equal(await page.locator('main img, dialog img').count(), 0)
-}
-
 async function downloaded(visitor: Visitor): Promise<string> {
   const [file] = await Promise.all([visitor.page.waitForEvent('download'), visitor.press('Download')])
   assert.equal(file.suggestedFilename(), 'shop_web.log')
@@ -153,7 +135,7 @@ const inService = async (name: string, script: string): Promise<string> =>
 test('the first page names data without a backup, and an admin backs the stack up', async () => {
   await inService('db', 'echo yesterday >/data/orders')
   await admin.sees(/No backup covers the volumes of shop/)
-  await assertSound(admin, 'cluster')
+  await admin.assertSound('cluster')
   await openShop(admin)
   await admin.sees(/migrate\s*completed\s+–[^]*Addresses\s+shop\.example\.test[^]*Backups are off/)
   shop.save(`RESTIC_REPOSITORY=${lab.folder}/repository\nRESTIC_PASSWORD=lantern\n`, '../backups.env')
@@ -171,14 +153,14 @@ test('a viewer finds the deployment that broke the shop, and sees no value of it
   await openShop(viewer)
   await viewer.sees(/shop\s*down/, 'h1')
   const newest = await viewer.sees(/web: (?=.*image)(?=.*environment)/, '.deployments li')
-  assert.match(newest, /^Revision 2\s*failed\s[^]*shop_web: .*3/)
+  assert.match(newest, /^Revision 2\s*failed\s*Change the shop\s[^]*shop_web: .*3/)
   assert.ok(newest.includes(`by grace${MARKUP} · commit ${badCommit}`), newest)
   await viewer.press(/^web: /)
   const text = await viewer.sees(/\+ Image: shop_web:latest@[0-9a-f]{12}$[^]*Revision 1\s*succeeded[^]*by ada@/m)
   assert.doesNotMatch(text, /Roll back|Return to|Edit file|Remove…|Back up|Restore|DATABASE/)
-  await assertSound(viewer, 'stack-viewer')
+  await viewer.assertSound('stack-viewer')
   await viewer.press('web')
-  await viewer.sees(/Variables\s+They may hold passwords[^]*\/run\/secrets\/api-key/)
+  assert.doesNotMatch(await viewer.sees(/\/run\/secrets\/api-key/), /Variables/)
   for (const path of ['/shoal/stacks/shop', '/shoal/stacks/shop/diff?to=2', '/services/shop_web']) {
     const answer = await call(viewer, `GET ${path}`)
     assert.equal(answer.status, 200)
@@ -190,10 +172,10 @@ test("an operator learns what a service's rollback changes, and makes it", async
   await openShop(operator)
   assert.doesNotMatch(await operator.text('.heading'), /Roll back|Edit file|Remove…/)
   await operator.go('service/shop_web')
-  await operator.sees(/Variables\s+They may hold passwords/)
+  await operator.sees(/\/run\/secrets\/api-key/)
   await operator.press('Roll back…')
   await operator.sees(/image: shop_web:latest@\w{12} → shop_web:latest@\w{12}\s+environment/, 'dialog')
-  await assertSound(operator, 'service-rollback')
+  await operator.assertSound('service-rollback')
   await operator.press('Roll back')
   await operator.sees(/1 of 1 task running[^]*rolled back/)
 })
@@ -218,14 +200,14 @@ test('an admin rolls the stack back after its plan, and the history names her', 
   await breakShop()
   await admin.sees(/Revision [3-9]\s*failed/, '.deployments li')
   await admin.sees(/shop\s*down/, 'h1')
-  await assertSound(admin, 'stack-broken')
+  await admin.assertSound('stack-broken')
   await admin.press('Roll back…')
   const plan = await admin.sees(
     /Roll back shop\?\s+It returns to revision \d[^]*update service shop_web[^]*\+ Env\.DATABASE: db/,
     'dialog',
   )
   assert.ok(plan.includes(`− Env.DATABASE: ${MARKUP}`), plan)
-  await assertSound(admin, 'stack-rollback')
+  await admin.assertSound('stack-rollback')
   await admin.press('Roll back')
   await admin.sees(/succeeded\s*rollback to \d[^]*by alma/, '.deployments li')
   assert.equal(await inService('web', 'echo $DATABASE'), 'db')
@@ -237,7 +219,7 @@ test('a service shows its domain and mounts, and its variables on request', asyn
   assert.ok(!text.includes(PASSWORD))
   await admin.press('Show values')
   await admin.sees(new RegExp(`PASSWORD\\s+${PASSWORD}`))
-  await assertSound(admin, 'service')
+  await admin.assertSound('service')
   await admin.go('service/shop_db')
   await admin.sees(/\/data\s+volume\s+shop_data/)
 })
@@ -264,10 +246,10 @@ test('a secret is created, and a rotation reaches the running service but repeat
   await admin.press('Rotate shop_api-key…')
   await admin.sees(/used by shop_migrate, shop_web\. [^]*Migrations and jobs are not run again/, 'dialog')
   await admin.fill('Value', ' sécond\n')
-  await assertSound(admin, 'secret-rotation')
+  await admin.assertSound('secret-rotation')
   await admin.press('Rotate')
   await admin.sees(/Rotated shop_api-key; shop_migrate is not run again.*; shop_web is being updated/)
-  await assertSound(admin, 'secrets')
+  await admin.assertSound('secrets')
   await eventually(
     'the new value',
     WAIT_MS,
@@ -291,12 +273,12 @@ test("an admin restores yesterday's data, and not the newest backup, after its p
   await admin.reach(/^Backup/)
   await admin.page.keyboard.press('End')
   await admin.sees(new RegExp(`Backup ${yesterday} of [^]*set aside for a week`), 'dialog')
-  await assertSound(admin, 'restore')
+  await admin.assertSound('restore')
   assert.equal(await inService('db', 'cat /data/orders'), 'damaged')
   await admin.press('Restore')
   await admin.sees(new RegExp(`restored from backup ${yesterday}[^]*The restore has succeeded`))
   assert.equal(await inService('db', 'cat /data/orders'), 'yesterday')
-  await assertSound(admin, 'stack-restored')
+  await admin.assertSound('stack-restored')
 })
 
 test('a channel is added, shows its signing key once, and delivers', async () => {
@@ -306,18 +288,24 @@ test('a channel is added, shows its signing key once, and delivers', async () =>
   await admin.press('Add a channel…')
   await admin.fill('Name', 'ops')
   await admin.fill('Address', `http://${receiver.place}/ops`)
-  await assertSound(admin, 'channel')
+  await admin.assertSound('channel')
   await admin.press('Add')
   await admin.sees(/Added ops \(webhook\)\. Its signing key, which is not shown again: \S{20}/)
-  await assertSound(admin, 'alerts')
+  await admin.assertSound('alerts')
   await admin.press('Test ops')
   await admin.sees(/Channel ops received the test message/)
   assert.ok(receiver.bodies('/ops').length > 0)
+  await admin.press('Remove the channel ops…')
+  await admin.press('Remove')
+  await admin.sees(/None, so nobody is notified/)
 })
 
 test('an edit of the stack file outlives other views and a reload, and the browser asks before leaving', async () => {
   const editor = admin.page.getByLabel('Stack file')
   await admin.go('stack-file/shop')
+  await admin.sees(/may be passwords/)
+  assert.equal(await editor.count(), 0)
+  await admin.press('Show the file')
   const file = await eventually('the file', WAIT_MS, async () => (await editor.inputValue()) || undefined)
   await admin.fill('Stack file', `${file}# unfinished`)
   await openShop(admin)
@@ -329,9 +317,11 @@ test('an edit of the stack file outlives other views and a reload, and the brows
   await admin.sees(/Edit file/)
   await admin.press(/^Edit file/)
   assert.equal(await editor.inputValue(), `${file}# unfinished`)
-  await assertSound(admin, 'stack-file')
+  await admin.assertSound('stack-file')
   await admin.press('Discard changes')
   await admin.page.reload()
+  await admin.sees(/may be passwords/)
+  await admin.press('Show the file')
   await eventually('the running file', WAIT_MS, async () => (await editor.inputValue()) === file || undefined)
   assert.deepEqual(questions, ['beforeunload'])
 })
@@ -369,12 +359,12 @@ test('a stopped service is called stopped, and a stack is removed after its plan
   await shop.run('compose stop web')
   await admin.press('Stacks')
   await admin.sees(/db, migrate, web/)
-  await assertSound(admin, 'stacks')
+  await admin.assertSound('stacks')
   await openShop(admin)
   await admin.sees(/web\s*stopped/)
   await admin.press('Remove…')
   await admin.sees(/shop_db: stops 1 task[^]*secret shop_api-key\s+network shop_default[^]*volumes stays/, 'dialog')
-  await assertSound(admin, 'stack-removal')
+  await admin.assertSound('stack-removal')
   await admin.press('Remove')
   await admin.sees(/0 stacks/)
   assert.equal(await shop.run('service ls -q'), '')
@@ -398,6 +388,7 @@ test('the audit log has each action with its person, and no plan', async () => {
     'alma: backup restore shop',
     'alma: alert add ops',
     'alma: alert test ops',
+    'alma: alert remove ops',
     'alma: stack deploy shop',
     'alma: stack remove shop',
   ])

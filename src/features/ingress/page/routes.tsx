@@ -1,24 +1,38 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { ServiceRow } from '../../api/dashboard/live.ts'
-import { isAnswering, routeSummaries, type RouteSummary } from '../../dashboard/model/routes.ts'
-import { counted, timeOfDay } from '../../dashboard/model/format.ts'
-import { useDashboard, useHasRole, usePoll } from '../../dashboard/page/dashboard.ts'
-import { Heading, Mark, More, Panel, ServiceLink, Table, FetchError, When } from '../../dashboard/page/components.tsx'
-import { CauseAndRemedy, TroubleLine, TroubleLines } from '../../dashboard/page/trouble-list.tsx'
-import type { IngressRoute, CertificateStatusJson, IngressTraffic, RouteTraffic } from './model.ts'
+import type { ServiceRow } from '../../../api/dashboard/live.ts'
+import { isAnswering, routeSummaries, type RouteSummary } from '../../../dashboard/model/routes.ts'
+import { counted, sentence, timeOfDay } from '../../../dashboard/model/format.ts'
+import { useDashboard, useHasRole, usePoll } from '../../../dashboard/page/dashboard.ts'
+import {
+  Heading,
+  Mark,
+  More,
+  Panel,
+  ServiceLink,
+  Table,
+  FetchError,
+  When,
+} from '../../../dashboard/page/components.tsx'
+import { CauseAndRemedy, TroubleLine, TroubleLines } from '../../../dashboard/page/trouble-list.tsx'
+import { requestsLink } from '../../../dashboard/page/views/logs.tsx'
+import type { IngressRoute, CertificateStatusJson, IngressTraffic, RouteTraffic } from '../model.ts'
 
 const POLL_MS = 5_000
 /** Poll interval for traffic counts. Long, because each poll makes every node read its access log. */
 const TRAFFIC_POLL_MS = 20_000
 const ADDRESSES_POLL_MS = 20_000
 const ROWS_MAX = 200
-const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4xx', '5xx']
+const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4xx', '5xx', 'Unanswered']
 
-/** The routes of all services; none for roles below admin, which may not read them. */
-function useRoutes(): readonly IngressRoute[] {
-  const path = useHasRole('admin') ? '/shoal/ingress' : undefined
-  return usePoll(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
+/** The routes of all services, which only managers know. */
+export function useRoutes(): {
+  readonly routes?: readonly IngressRoute[] | undefined
+  readonly error?: string | undefined
+} {
+  const path = useHasRole('viewer') ? '/shoal/ingress' : undefined
+  const { value, error } = usePoll(useDashboard().session, path, ADDRESSES_POLL_MS)
+  return path === undefined ? { error: 'only managers know the domains' } : { routes: value?.Routes, error }
 }
 
 function addressOf({ Host, Path }: IngressRoute): string {
@@ -27,19 +41,19 @@ function addressOf({ Host, Path }: IngressRoute): string {
 
 /** Returns the host names and published ports of a service. */
 export function useAddresses(): (service: ServiceRow) => readonly string[] {
-  const routes = useRoutes()
+  const { routes = [] } = useRoutes()
   return ({ name, ports }) => [...routes.filter(({ Service }) => Service === name).map(addressOf), ...ports]
 }
 
 /** The panel with the domains and published ports of a service or a stack. */
 export function Addresses({ services }: { readonly services: readonly ServiceRow[] }): VNode {
-  const isAdmin = useHasRole('admin')
-  const routes = useRoutes().filter(({ Service }) => services.some(({ name }) => name === Service))
+  const { routes: all, error } = useRoutes()
+  const routes = all?.filter(({ Service }) => services.some(({ name }) => name === Service))
   const ports = services.flatMap(service => service.ports)
   return (
     <Panel title="Addresses">
       <div class="addresses">
-        {routes.map(route => (
+        {routes?.map(route => (
           <p>
             <RouteLink route={route} /> {route.State !== 'ready' && <span class="tag">{route.State}</span>}
           </p>
@@ -47,8 +61,8 @@ export function Addresses({ services }: { readonly services: readonly ServiceRow
         {ports.map(port => (
           <p>Port {port}</p>
         ))}
-        {!isAdmin && <p class="dim">Only administrators see domains.</p>}
-        {isAdmin && routes.length + ports.length === 0 && <p class="dim">No domain and no published port</p>}
+        {routes === undefined && <p class="dim">{error === undefined ? 'Loading…' : sentence(error)}</p>}
+        {routes?.length === 0 && ports.length === 0 && <p class="dim">No domain and no published port</p>}
       </div>
     </Panel>
   )
@@ -119,11 +133,19 @@ export function RoutesView(): VNode {
 }
 
 function RouteRow({ summary, isCounted }: { readonly summary: RouteSummary; readonly isCounted: boolean }): VNode {
-  const { route, certificate, traffic, requests, clientErrors, serverErrors } = summary
+  const { route, certificate, traffic, requests, clientErrors, serverErrors, unanswered, isFailingNow } = summary
   const { Host, Path, Service, State, TLS, RunningTasks, DesiredTasks } = route
   const count = (value: number): string => (isCounted ? value.toLocaleString('en') : '–')
+  const link = (value: number, which: Parameters<typeof requestsLink>[1]): VNode | string =>
+    value === 0 ? (
+      count(value)
+    ) : (
+      <a class="link" href={requestsLink(Host.includes('*') ? Service : Host, which)}>
+        {count(value)}
+      </a>
+    )
   return (
-    <tr>
+    <tr class={isFailingNow ? 'troubled' : ''}>
       <th scope="row">
         <span class="slot-link">
           <Mark phase={isAnswering(route) ? 'running' : State === 'ordering' ? 'starting' : 'failed'} />
@@ -149,9 +171,10 @@ function RouteRow({ summary, isCounted }: { readonly summary: RouteSummary; read
         )}
       </td>
       <td>{traffic && <Bars traffic={traffic} />}</td>
-      <td>{count(requests)}</td>
+      <td>{link(requests, 'all')}</td>
       <td class="dim">{count(clientErrors)}</td>
-      <td class={serverErrors > 0 ? 'failure' : 'dim'}>{count(serverErrors)}</td>
+      <td class={serverErrors > 0 ? 'failure' : 'dim'}>{link(serverErrors, 'errors')}</td>
+      <td class={unanswered > 0 ? 'warning' : 'dim'}>{link(unanswered, 'unanswered')}</td>
     </tr>
   )
 }
@@ -165,14 +188,15 @@ function Expiry({ time }: { readonly time: string }): VNode {
   )
 }
 
-/** A bar chart of requests per minute. The lower part of each bar shows 5xx responses. */
-function Bars({ traffic: { Requests, ServerErrors } }: { readonly traffic: RouteTraffic }): VNode {
+/** A bar chart of requests per minute. From the bottom: 5xx responses, unanswered requests, and the rest. */
+function Bars({ traffic: { Requests, ServerErrors, Unanswered } }: { readonly traffic: RouteTraffic }): VNode {
   const top = Math.max(1, ...Requests)
   const path = (counts: readonly number[]): string =>
     counts.map((count, at) => (count === 0 ? '' : `M${at} 1h1v-${Math.max(0.06, count / top).toFixed(2)}h-1z`)).join('')
   return (
     <svg class="bars" viewBox={`0 0 ${Requests.length} 1`} preserveAspectRatio="none" aria-hidden="true">
       <path d={path(Requests)} />
+      <path class="unanswered" d={path(ServerErrors.map((count, at) => count + (Unanswered?.[at] ?? 0)))} />
       <path class="errors" d={path(ServerErrors)} />
     </svg>
   )
