@@ -1,13 +1,13 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import type { TroubleJson, TroubleNoteJson } from '../../api/engine/trouble-json.ts'
 import { isOverLimit, isUpdating } from '../model/health.ts'
 import { slotKey } from '../model/overview.ts'
 import type { TroubleGroup } from '../model/troubles.ts'
 import { counted, duration, sentence } from '../model/format.ts'
 import { linkTo, useDashboard, useHasRole } from './dashboard.ts'
 import { RemoveNode } from './node-actions.tsx'
-import { Mark, type Children } from './components.tsx'
+import { Mark, More, type Children } from './components.tsx'
 import { Edit, UpdateActions } from './service-actions.tsx'
 
 /** Lines shown before the list is expanded. More would push the node map off the first screen. */
@@ -132,6 +132,19 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
         </div>
       )}
     </TroubleLine>
+  )
+}
+
+/** What is no trouble, but may explain a slow service. */
+export function Notes({ notes }: { readonly notes: readonly TroubleNoteJson[] }): VNode | null {
+  if (notes.length === 0) return null
+  return (
+    <div class="banner">
+      {notes.slice(0, LINES_MAX).map(({ Text }) => (
+        <Prose text={Text} />
+      ))}
+      <More count={notes.length - LINES_MAX} />
+    </div>
   )
 }
 

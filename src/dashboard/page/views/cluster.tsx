@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { foldRepeats } from '../../model/cluster-state.ts'
 import { isUpdating } from '../../model/health.ts'
 import { spareManagers, type NodeSummary } from '../../model/overview.ts'
@@ -8,7 +9,7 @@ import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import { Gauge, Heading, More, Panel, FetchError } from '../components.tsx'
-import { TroubleDetails, TroubleLines, Prose } from '../trouble-list.tsx'
+import { Notes, TroubleDetails, TroubleLines, Prose } from '../trouble-list.tsx'
 import { NodeMap } from './node-map.tsx'
 import { Rollout } from './rollout.tsx'
 
@@ -24,7 +25,13 @@ export function ClusterView(): VNode {
   const listed = new Set(troubleGroups.map(({ key }) => key))
   const updates = services.filter(({ service }) => isUpdating(service) && !listed.has(service.id))
   const isUnknown = isStale || troubles.error !== undefined
-  const allClearTitle = troubles.value?.Incomplete ? 'No troubles found so far' : 'Nothing needs attention'
+  const notes = troubles.value?.Notes ?? []
+  const allClearTitle =
+    notes.length > 0
+      ? `Short of CPU: ${someNames(notes.map(({ Subject }) => Subject.Name))}`
+      : troubles.value?.Incomplete
+        ? 'No troubles found so far'
+        : 'Nothing needs attention'
   const noTroublesTitle = isUnknown ? 'The present state is unknown' : troubles.value ? allClearTitle : 'Cluster'
   const backupNote = troubles.value?.Cluster?.BackupNote
   const outage = outageHeadline(troubleGroups)
@@ -48,6 +55,7 @@ export function ClusterView(): VNode {
         ))}
       />
       <More count={troubles.value?.Omitted ?? 0} />
+      <Notes notes={notes} />
       <div class="columns">
         <div>
           <NodeMap />

@@ -5,7 +5,7 @@ import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
 import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../components.tsx'
-import { SubjectTroubles } from '../trouble-list.tsx'
+import { Notes, SubjectTroubles } from '../trouble-list.tsx'
 import { NodeTags } from './node-map.tsx'
 
 const ROWS_MAX = 200
@@ -24,7 +24,7 @@ export function NodeView({ name }: { readonly name: string }): VNode {
 
 function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
   const { node, slots, reservedCpus, reservedBytes } = summary
-  const { state, nowMs } = useDashboard()
+  const { state, troubles, nowMs } = useDashboard()
   const isDown = node.state === 'down'
   const key = `node:${node.id}`
   const shown = slots.slice(0, ROWS_MAX)
@@ -52,6 +52,7 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
         <RemoveNode node={node} />
       </Heading>
       <SubjectTroubles id={node.id} />
+      <Notes notes={troubles.value?.Notes?.filter(({ Subject }) => Subject.ID === node.id) ?? []} />
       <div class="columns">
         <div>
           {isDown && <LostTasks summary={summary} />}

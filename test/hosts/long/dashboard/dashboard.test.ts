@@ -70,7 +70,9 @@ const inspect = async (service: string, format: string): Promise<string> =>
   lab.ok(1, 'service', 'inspect', '-f', format, service)
 
 test('the page shows all five hosts with their load, and that one manager may fail', async () => {
-  const text = await visitor.sees(/Nothing needs attention\s+5 of 5 tasks running on 5 nodes[^]*1 may fail/)
+  const text = await visitor.sees(
+    /(Nothing needs attention|Short of CPU: .*)\s+5 of 5 tasks running on 5 nodes[^]*1 may fail/,
+  )
   for (const host of ['h1', 'h2', 'h3', 'h4', 'h5']) assert.match(text, new RegExp(`^${host}$`, 'm'))
   await visitor.sees(/\d+ %\s+of \d+ CPUs/)
 })
