@@ -2,7 +2,7 @@ import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { TroubleJson, TroubleNoteJson } from '../../api/engine/trouble-json.ts'
 import { isOverLimit, isUpdating } from '../model/health.ts'
-import { slotKey } from '../model/overview.ts'
+import { slotKey, type ServiceSummary } from '../model/overview.ts'
 import type { TroubleGroup } from '../model/troubles.ts'
 import { counted, duration, sentence } from '../model/format.ts'
 import { linkTo, useDashboard, useHasRole } from './dashboard.ts'
@@ -119,12 +119,7 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
           <CauseAndRemedy cause={Cause} remedy={Remedy} />
         </>
       ))}
-      {explained.length === 0 && (
-        <CauseAndRemedy
-          cause={reason}
-          remedy={`See its tasks with "shoal service ps --no-trunc ${summary?.service.name}"`}
-        />
-      )}
+      {explained.length === 0 && <CauseAndRemedy cause={reason} remedy={summary ? firstRemedy(summary) : ''} />}
       {!isOnOwnPage && (
         <div class="actions">
           <Actions group={group} />
@@ -133,6 +128,13 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
       )}
     </TroubleLine>
   )
+}
+
+/** What to do about a service's fault that the managers do not list as a trouble, such as a single kill. */
+function firstRemedy({ service: { name }, health }: ServiceSummary): string {
+  return isOverLimit(health.slot?.failures[0])
+    ? `Make it need less memory, or raise its limit with "shoal service update --limit-memory SIZE ${name}"`
+    : `Read its last lines, or see its tasks with "shoal service ps --no-trunc ${name}"`
 }
 
 /** What is no trouble, but may explain a slow service. */
