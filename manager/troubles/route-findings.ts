@@ -1,4 +1,4 @@
-/** Routes that the HTTP ingress cannot serve. The texts have no host names, which viewers may not see. */
+/** Routes that the HTTP ingress cannot serve. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'

@@ -53,13 +53,7 @@ export async function http(rounds: number): Promise<readonly Row[]> {
   await lab.lab('client', ...'ip addr add fd99::2/64 dev br0 nodad'.split(' '))
   const turnedOn = await lab.shoal(1, 'swarm', 'update', '--http-ingress')
   if (turnedOn.status !== 0) throw new Error(turnedOn.stderr)
-  await lab.ok(1, 'network', 'create', '-d', 'overlay', 'inner')
-  const labels = ['shoal.http=web.test', 'shoal.http.port=8080', 'shoal.http.tls=off']
-  await serve(lab, 'web', HAPROXY, 'task.cfg', TASK, [
-    '-p',
-    '8080:8080',
-    ...labels.flatMap(label => ['--label', label]),
-  ])
+  await serveWeb(lab, 1)
   await serve(lab, 'proxy', HAPROXY, 'proxy.cfg', PROXY, ['-p', '8081:8080'])
   await serve(lab, 'alone', HAPROXY, 'alone.cfg', PROXY, ['-p', 'mode=host,published=8082,target=8080'])
   const program = ['--mount', `type=bind,src=${TRAEFIK},dst=/traefik,readonly`]
@@ -81,6 +75,21 @@ export async function http(rounds: number): Promise<readonly Row[]> {
   })
 }
 
+/** Creates the network of the services, and the task that answers for web.test. */
+export async function serveWeb(lab: Lab, host: number): Promise<void> {
+  await lab.ok(host, 'network', 'create', '-d', 'overlay', 'inner')
+  const labels = ['shoal.http=web.test', 'shoal.http.port=8080', 'shoal.http.tls=off']
+  await serve(
+    lab,
+    'web',
+    HAPROXY,
+    'task.cfg',
+    TASK,
+    ['-p', '8080:8080', ...labels.flatMap(label => ['--label', label])],
+    host,
+  )
+}
+
 /**
  * Runs a program of this machine in a container. The task is HAProxy too, since it costs little itself.
  * @param start command line up to the path of the configuration
@@ -92,6 +101,7 @@ async function serve(
   file: string,
   config: string,
   flags: readonly string[],
+  host = 1,
 ): Promise<void> {
   const folders = { '/usr': '/usr', '/usr/lib': '/lib', '/usr/lib64': '/lib64' }
   const mounts = Object.entries(folders).flatMap(([from, to]) => [
@@ -102,7 +112,7 @@ async function serve(
   const environment = ['-e', `CONFIG=${config}`, '-e', 'PATH=/usr/sbin:/usr/bin:/bin']
   const command = ['busybox', 'sh', '-c', program]
   const where = ['--name', name, '--network', 'inner']
-  await lab.ok(1, 'service', 'create', '-q', ...where, ...flags, ...mounts, ...environment, ...command)
+  await lab.ok(host, 'service', 'create', '-q', ...where, ...flags, ...mounts, ...environment, ...command)
 }
 
 async function measure(lab: Lab, { name, port, address = ADDRESS, proxy }: Way): Promise<readonly Row[]> {
@@ -130,7 +140,7 @@ function machineCpuUs(): number {
 }
 
 /** CPU time of all processes with this text in their command lines. */
-function cpuUs(text: string | undefined): number {
+export function cpuUs(text: string | undefined): number {
   if (text === undefined) return 0
   let ticks = 0
   for (const pid of readdirSync('/proc').filter(name => /^\d+$/.test(name) && Number(name) !== process.pid)) {

@@ -125,6 +125,38 @@ test('a deployer reads the running file, the image updates and the route checks 
   assert.match(await shoal(0, 'ingress', 'check'), /^(?![^]*shoal\.example)[^]*Nothing is wrong/)
 })
 
+test("viewers and deployers diagnose the sites that they see, without visitors' addresses", async () => {
+  const viewer = await admin('token', 'create', 'vic', '--role', 'viewer')
+  const asViewer = (status: number, ...words: readonly string[]): Promise<string> =>
+    job.run(status, [SHOAL, ...words], { SHOAL_TOKEN: viewer }, project.path)
+  for (const stack of ['shop', 'bank']) {
+    const route = [`shoal.http=${stack}.test`, 'shoal.http.port=80', 'shoal.http.tls=off']
+    const labels = [...route, `com.docker.stack.namespace=${stack}`].flatMap(label => ['-l', label])
+    const flags = ['-q', '--no-resolve-image', '--init', '--name', `${stack}_site`, ...labels]
+    await admin('service', 'create', ...flags, 'busybox', 'httpd', '-f')
+    await eventually('a logged request', 60_000, async () => {
+      await lab.lab('client', 'curl', '-s', '-H', `Host: ${stack}.test`, '10.99.0.1/page?key=hunter2')
+      return / 10\.99\.0\.\d+ GET .*_site\.1/.exec(await admin('ingress', 'logs', `${stack}.test`)) ?? undefined
+    })
+  }
+  const ofViewer = await asViewer(0, 'ingress', 'logs')
+  assert.match(ofViewer, /h1 - GET shop\.test\/page 404[^]*h1 - GET bank\.test\/page 404/)
+  assert.doesNotMatch(ofViewer, /10\.99\.|hunter2|shoal\.example/)
+  assert.match(await asViewer(0, 'ingress', 'ls'), /bank\.test[^]*shop\.test/)
+  assert.match(await asViewer(0, 'ingress', 'check', 'bank.test'), /404 .* a task of bank_site/)
+  assert.match(await asViewer(0, 'network', 'doctor'), /Nothing is wrong/)
+  assert.match(await curl('/shoal/ingress/traffic', viewer), /bank\.test.* 200$/s)
+  assert.match(await asViewer(1, 'volume', 'ls'), /"shoal volume ls" needs the role admin/)
+
+  assert.match(await shoal(0, 'ingress', 'logs', '-n', '1'), /^\S+ h1 - GET shop\.test\/page 404/)
+  assert.doesNotMatch(await shoal(0, 'ingress', 'logs', 'bank.test'), /GET/)
+  assert.match(await curl('/shoal/ingress/traffic'), /^(?!.*bank).*shop\.test.* 200$/s)
+  assert.match(await shoal(0, 'network', 'doctor', 'shop_site'), /Nothing is wrong/)
+  assert.match(await shoal(1, 'network', 'doctor', 'bank_site'), /not found/)
+  assert.match(await shoal(1, 'network', 'doctor'), /must name one of its services/)
+  await admin('service', 'rm', 'shop_site', 'bank_site')
+})
+
 test('a deployer gets the troubles of its own stacks only', async () => {
   const create = ['service', 'create', '-d', '--no-resolve-image', '--restart-condition', 'none', '--name']
   for (const stack of ['shop', 'bank'])

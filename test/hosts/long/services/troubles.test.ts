@@ -15,6 +15,7 @@ const POLL_MS = 1_000
 const [MANAGERS, WORKER] = [[1, 2, 3], 4]
 const FLAGS = ['--metrics-addr', '0.0.0.0:9323']
 const SERVE = 'mkdir /www; echo hello >/www/index.html; exec httpd -f -h /www -p 80'
+const HANG = 'exec nc -ll -p 80 -e sleep 900'
 let lab: Lab
 before(async () => {
   lab = await Lab.up('shoaltroubles', 4, { flags: FLAGS })
@@ -114,6 +115,8 @@ test('faults at once are one trouble each, without secrets, and the same under t
   const on = ['--constraint', `node.hostname==h${WORKER}`]
   await create('crash', 'echo hunter2; exit 3', ...on, ...route('crash', 80))
   await create('wrong', SERVE, ...on, ...route('wrong', 81))
+  // One site's visitors leave after two seconds, and the other's never do.
+  for (const name of ['left', 'held']) await create(name, HANG, ...on, ...route(name, 80))
   await create('secure', SERVE, ...on, ...route('secure', 80, 'auto'))
   await create('big', SERVE, '--reserve-memory', '1000g')
   const settings = `RESTIC_REPOSITORY=${join(lab.folder, 'repository')}\nRESTIC_PASSWORD=hunter2\n`
@@ -141,8 +144,15 @@ test('faults at once are one trouble each, without secrets, and the same under t
   const urls = ['web', 'crash', 'wrong'].flatMap(name =>
     [2, WORKER].map(host => `curl -so /dev/null -m 3 -H 'Host: ${name}.test' 10.99.0.${host}`),
   )
+  urls.push("curl -so /dev/null -m 2 -H 'Host: left.test' 10.99.0.1")
+  await eventually('the site hangs', WAIT_MS, async () => {
+    const { status } = await lab.lab('client', 'curl', '-s', '-m', '2', '-H', 'Host: held.test', '10.99.0.2')
+    return (status === 28 && /^held\.test .* ready$/m.test(await shoal(2, 'ingress', 'ls'))) || undefined
+  })
+  const held = ['curl', '-sZ', '--parallel-immediate', '-m', '600', '-H', 'Host: held.test', '10.99.0.2/[1-4]']
+  const patient = lab.lab('client', ...held)
   const names = ['crash-loop crash', 'http-errors wrong', 'certificate secure.test', 'tasks-pending big']
-  const all = [...names, 'backup-failed data', 'rolled-back shop']
+  const all = [...names, 'backup-failed data', 'rolled-back shop', 'http-errors left', 'http-errors held']
   await meanwhile(
     () => lab.lab('client', 'sh', '-c', urls.join(';')),
     async () => {
@@ -157,11 +167,16 @@ test('faults at once are one trouble each, without secrets, and the same under t
       )
       assert.match(found.get('rolled-back shop')?.Cause ?? '', /shop_app did not start.* exit status 4/)
       assert.match(found.get('backup-failed data')?.Cause ?? '', /hook ended with 9\./)
+      assert.match(found.get('http-errors left')?.Remedy ?? '', /"shoal service why left"/)
+      const ofIngress = await lab.fetch(2, 9323, '/metrics')
+      assert.match(ofIngress, /^shoal_http_response_seconds_bucket\{service="web",le="32.768"\} [1-9]/m)
+      await checkFormat(ofIngress)
       await checkMetrics(await leader(1), all.length)
       await checkNextLeader(found)
     },
   )
-  await shoal(1, 'service', 'rm', 'crash', 'wrong', 'secure', 'big', 'db')
+  await shoal(1, 'service', 'rm', 'crash', 'wrong', 'secure', 'big', 'db', 'left', 'held')
+  await patient
   await shoal(1, 'stack', 'rm', 'shop')
   await untilTroubles(1)
 })
@@ -176,6 +191,10 @@ async function checkMetrics(host: number, count: number): Promise<void> {
   assert.match(text, /^shoal_certificate_order_failures\{secret="certificate.secure.test"\} [3-9]/m)
   for (const [name] of readFileSync('deploy/prometheus/shoal.rules.yml', 'utf8').matchAll(/\bshoal_\w+/g))
     assert.match(text, new RegExp(`^${name}[{ ]`, 'm'))
+  await checkFormat(text)
+}
+
+async function checkFormat(text: string): Promise<void> {
   const own = text.split('\n').filter(line => /^(# \w+ )?shoal_/.test(line))
   const { status, stderr } = await promtool(['check', 'metrics'], `${own.join('\n')}\n`)
   assert.equal(status, 0, stderr)
