@@ -126,8 +126,8 @@ export const DAEMON_CONTRACT: readonly RegExp[] = [
   // Calls to managers, other nodes, the internet and restic.
   /^(api\/call-manager|task-access\/(ask-node|deadline|relay-stream))\.ts$/,
   /^(outbound|restic)\//,
-  // Core code that one feature builds on: pushed-images, cluster-backups and disk-cleanup, in this order.
-  /^(api\/build-backend|recovery\/backup-stream|disk-watch)\.ts$/,
+  // Core code that one feature builds on: pushed-images, cluster-backups, disk-cleanup and diagnosis, in this order.
+  /^(api\/build-backend|recovery\/backup-stream|disk-watch|troubles\/deployer-troubles)\.ts$/,
   // Core code that the list in api.ts names.
   /^(troubles\/(feature|port-check)|warn-of-downgrade)\.ts$/,
 ]

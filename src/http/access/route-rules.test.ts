@@ -23,7 +23,7 @@ const OF_VIEWERS = new RegExp(
   '^(HEAD /_ping|DELETE /shoal/session|POST /shoal/ingress/check|GET /(_ping|version|info|events|' +
     'shoal/(alerts|troubles|previews|image-updates|live|load|logs|audit|tasks/{id}/placement)|' +
     'shoal/(follows|stacks/{name}(/follow|/diff)?)|shoal/(ingress(/logs|/traffic)?|network/doctor)|' +
-    '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
+    'shoal/services/{id}/why|(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )
 const OF_OPERATORS =
@@ -34,7 +34,7 @@ const OF_DEPLOYERS = new RegExp(
     'POST /shoal/(ingress|ports)/check|GET /shoal/(ingress/(listeners|logs|traffic)|network/doctor|removed-services)|' +
     'GET /shoal/troubles|' +
     'GET /shoal/cluster-backups(/runs/{id})?|POST /shoal/cluster-backups/create|' +
-    'DELETE /shoal/cluster-backups/runs/{id}|' +
+    'DELETE /shoal/cluster-backups/runs/{id}|GET /shoal/services/{id}/why|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
     '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback|addresses))?)?|' +

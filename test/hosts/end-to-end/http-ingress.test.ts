@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import type { Diagnosis } from '../../../src/features/diagnosis/model.ts'
 import { AcmeServer } from '../../support/acme-server.ts'
 import { dispose } from '../../support/dispose.ts'
 import { underHttpLoad } from '../../support/http-load.ts'
@@ -70,6 +71,24 @@ test('a service with a name answers over HTTPS on each node, and over HTTP until
     'https://app.example.test/x?y=1',
   )
   assert.match(await fetchFrom(1, 'http://other.example.test/'), /404$/)
+})
+
+test("service why has the requests of both nodes and the tasks' memory, and says when a service is down", async () => {
+  for (let visit = 0; visit < 12; visit++) await fetchFrom(1 + (visit % 2), 'https://app.example.test/api/')
+  const why = async (...words: readonly string[]): Promise<string> =>
+    (await lab.shoal(1, 'service', 'why', ...words)).stdout
+  const isCounted = async (): Promise<true> => {
+    const { Paths, Deployments, UnreadNodes } = JSON.parse(await why('--format', 'json', 'web')) as Diagnosis
+    assert.equal(Paths.find(({ Path }) => Path === '/api/')?.Figures.Requests, 12)
+    assert.deepEqual([Deployments.length, UnreadNodes], [1, []])
+    assert.ok(Deployments[0]?.Figures.MemoryPeakBytes)
+    return true
+  }
+  await eventually('the requests are counted', CERTIFICATE_LIMIT_MS, isCounted, 2_000)
+  assert.match(await why('web'), /^web was last deployed .*\n\n +REQUESTS .* KILLS\nsince +\d+ /)
+  await lab.ok(1, 'service', 'create', '-d', '--name', 'idle', '--replicas', '0', 'busybox')
+  assert.match(await why('idle'), /^Cause: idle is down\.$/m)
+  await lab.ok(1, 'service', 'rm', 'idle')
 })
 
 test('a service is guarded by addresses, by users of a secret and by another service', async () => {

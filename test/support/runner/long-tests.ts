@@ -56,6 +56,10 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'src/features/cluster-backups src/daemon/restic',
     tests: 'several-stacks:30 side-by-side:120 restore-plans:200 failed-migration:150 backup-tests:400 total-loss:450',
   }),
+  row('long/diagnosis', {
+    covers: 'src/features/diagnosis src/daemon/load',
+    tests: 'healthy-traffic:150 planted-faults:300',
+  }),
   row('long/pushed-images', {
     covers: 'src/features/pushed-images src/machine/push',
     tests: 'pushed-images:60 cluster-builds:100 deployer-builds:120',
@@ -196,6 +200,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `https:35 site:350 tutorial:120 deploy:45 backups:150 troubleshooting:60 updates:75 volumes:35
       access:25 alerts:15 lost-managers:35 builds:25 certificates:10 ci:20 dashboard:10 disks:10 git:20 gpus:10
       image-updates:10 laptops:40 logs:30 monitoring:10 moving-from-compose:40 networks:20 nodes:35 one-off-tasks:15
+      slow-sites:50
       previews:20 secrets:20 services-and-stacks:35 shared-storage:15 variables:40 other-tools:200`,
     related: 'machines/manual',
   }),

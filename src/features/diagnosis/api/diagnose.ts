@@ -9,6 +9,7 @@ import { stackOf } from '../../../api/swarm/stack.ts'
 import { isTaskLive } from '../../../api/swarm/task-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
+import { deployerTroubles } from '../../../daemon/troubles/deployer-troubles.ts'
 import { deployerControl } from '../../../http/access/deployer-control.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
@@ -96,7 +97,7 @@ async function readSubject(
     visible.list('task', { service: [service.id] }, signal),
     deps.control.list('node', {}, signal),
     deps.control.list('cluster', {}, signal),
-    troublesOf(service, deps, signal),
+    troublesOf(service, scope, deps, signal),
     stack === undefined ? undefined : visible.get('stack', stack, signal).catch(() => undefined),
   ])
   const peers = await peersOf(service, services, visible, signal)
@@ -138,11 +139,20 @@ async function peersOf(
   return tasks.filter(isTaskLive).sort((a, b) => ids.indexOf(a.serviceId) - ids.indexOf(b.serviceId))
 }
 
-/** The figures are worth showing without the troubles, which a leader of 0.1.0 lacks. */
-async function troublesOf({ id }: Service, { swarm }: DiagnosisDeps, signal: AbortSignal): Promise<readonly Trouble[]> {
-  const call = managerCaller(swarm, () => new Error('the leader keeps no troubles'))
-  const answer = await call(TROUBLES_RPC.list, {}, signal).catch(() => undefined)
-  return answer?.list?.troubles.filter(({ subject, isEvent }) => subject?.id === id && !isEvent) ?? []
+/** The service's troubles, and those that explain one. Its figures are worth showing even if the leader gives none. */
+async function troublesOf(
+  { id }: Service,
+  scope: StackScope | undefined,
+  deps: DiagnosisDeps,
+  signal: AbortSignal,
+): Promise<readonly Trouble[]> {
+  const call = managerCaller(deps.swarm, () => new Error('the leader keeps no troubles'))
+  const all = await call(TROUBLES_RPC.list, {}, signal).catch(() => undefined)
+  const shown = all && scope ? deployerTroubles(all, await deps.control.list('service', {}, signal), scope) : all
+  return (shown?.list?.troubles ?? []).filter(
+    ({ subject, explains, isEvent }) =>
+      !isEvent && (subject?.id === id || explains.some(each => each.split('/')[1] === id)),
+  )
 }
 
 function deploymentsToJson(all: readonly Deployment[], revisions: readonly StackRevision[]): DeploymentFigures[] {

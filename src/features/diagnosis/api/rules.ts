@@ -268,7 +268,7 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
   if (counts.requests >= REQUESTS_MIN && !isSlow) return undefined
   const trouble = seen.troubles.find(({ severity }) => severity === 'critical')
   if (trouble !== undefined) return fromTrouble(trouble)
-  const resources = seen.usage && 'No task was killed for memory, or lost much time to a CPU limit.'
+  const resources = seen.usage && 'No kill for memory was observed, and no time lost to a CPU limit that would matter.'
   if (!seen.isRouted)
     return verdict(
       'unknown',

@@ -64,7 +64,7 @@ test("the search has an answer among its first three results for the questions o
   await page.waitForLoadState('networkidle')
   await page.getByRole('button', { name: 'Search' }).click()
   const missed: string[] = []
-  for (const [question, answers] of QUESTIONS) {
+  for (const [question, answers] of [...QUESTIONS, ['slow', 'guide/slow-sites'], ['cpu limit', 'guide/slow-sites']]) {
     await page.getByRole('searchbox').fill('')
     await page.locator(RESULTS).first().waitFor({ state: 'detached' })
     await page.getByRole('searchbox').fill(question)
