@@ -1,5 +1,6 @@
 /** Eight faults that can be planted side by side, each in a service of its own. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
 import { eventually } from '../until.ts'
 import { appService, Shop, type AppOptions } from './shop.ts'
 
@@ -25,7 +26,7 @@ const WAIT_MS = 120_000
 /** What each service is like without its fault, and what the faults that come by `shoal up` change. */
 const HEALTHY: Partial<Record<Fault, AppOptions>> = {
   'cpu-limit': { environment: { WORK_MS: '40' } },
-  neighbour: { host: SMALL_HOST, environment: { WORK_MS: '45' } },
+  neighbour: { host: SMALL_HOST, environment: { WORK_MS: '35' } },
   'memory-limit': { limits: { memory: '96M' } },
   'full-host': { host: SMALL_HOST, limits: { memory: '1G' } },
   replica: { replicas: 3 },
@@ -73,11 +74,14 @@ export class FaultyShop implements AsyncDisposable {
   /** Resolves when the fault is in effect. */
   async plant(fault: Fault): Promise<void> {
     this.#planted.add(fault)
-    if (fault in DEPLOYED) return this.#deploy()
+    // Faults that are planted together share one `shoal up`. It comes first, since it checks that every site answers.
+    await setImmediate()
+    await this.#deploy()
+    if (fault in DEPLOYED) return
     if (fault === 'neighbour') {
       // The quota confines the busy loops, and makes the host a small one.
-      this.#limit('cpu', IS_CGROUP_V2 ? 'cpu.max' : 'cpu.cfs_quota_us', '60000')
-      return this.#createNeighbour('batch_encoder', 8, 'bash', '-c', 'while :; do :; done')
+      this.#limit('cpu', IS_CGROUP_V2 ? 'cpu.max' : 'cpu.cfs_quota_us', '70000')
+      return this.#createNeighbour('batch_encoder', 9, 'bash', '-c', 'while :; do :; done')
     }
     if (fault === 'database-lock') {
       const lock = `BEGIN; LOCK TABLE ${this.serviceOf(fault)}; SELECT pg_sleep(7200)`
@@ -103,9 +107,19 @@ export class FaultyShop implements AsyncDisposable {
   }
 
   async mend(fault: Fault): Promise<void> {
-    const { lab } = this.shop
+    if (!(fault in DEPLOYED)) await this.#undo(fault)
+    else
+      await eventually(
+        'the other faults are mended',
+        2 * WAIT_MS,
+        async () => [...this.#planted].every(each => each in DEPLOYED) || undefined,
+      )
     this.#planted.delete(fault)
-    if (fault in DEPLOYED) return this.#deploy()
+    if (fault in DEPLOYED) await this.#deploy()
+  }
+
+  async #undo(fault: Fault): Promise<void> {
+    const { lab } = this.shop
     if (fault === 'neighbour') {
       await lab.ok(1, 'service', 'rm', 'batch_encoder')
       await eventually(

@@ -52,6 +52,7 @@ export class Shop implements AsyncDisposable {
   readonly #deployments = new Mutex()
   readonly #closing = new AbortController()
   readonly #visitors: Promise<unknown>[] = []
+  #deployed = ''
 
   private constructor(lab: Lab, certificate: string) {
     this.lab = lab
@@ -81,11 +82,14 @@ export class Shop implements AsyncDisposable {
     }
   }
 
-  /** @param file is called when earlier deployments have ended */
+  /** Deploys the file, if it has changed. @param file is called when earlier deployments have ended */
   async up(file: () => object): Promise<void> {
     await this.#deployments.run(async () => {
-      this.project.save({ ...file(), configs: { app: { file: './app.py' } } })
+      const text = JSON.stringify({ ...file(), configs: { app: { file: './app.py' } } })
+      if (text === this.#deployed) return
+      this.project.save(text)
       await this.project.run('up')
+      this.#deployed = text
     })
   }
 

@@ -9,13 +9,10 @@ import { groupBy } from '../../../base/group-by.ts'
 import { printableLine } from '../../../base/text/printable.ts'
 import { DIAGNOSIS_RANGES, type UnreadNode } from '../model.ts'
 import { RECENT_STEPS, type ByAge } from '../node/read-figures.ts'
-import { addSums, NO_SUMS, totalOf, type PathSums, type ServiceSums, type Total } from '../node/sums.ts'
+import { totalOf, type PathSums, type ServiceSums, type Total } from '../node/sums.ts'
 import { hostnameOf, type ClusterFigures } from './ask-nodes.ts'
 import { deploymentsOf, type Deployment } from './deployments.ts'
-
-/** The verdict rests on one minute and the step that is under way, or on up to two minutes if requests are few. */
-const WINDOW_STEPS = 7
-const WINDOW_REQUESTS = 20
+import { sumOf, windowSteps } from './window.ts'
 
 /** What the managers know of a service and its surroundings. */
 export interface Subject {
@@ -50,6 +47,7 @@ export interface ObservedTask extends Total {
   readonly id: string
   readonly name: string
   readonly node: string
+  /** For a task of the window: in the steps in which it waited most for a CPU. */
   readonly host: ObservedHost | undefined
   /** It belongs to the last deployment. */
   readonly isCurrent: boolean
@@ -97,8 +95,13 @@ export function observe(subject: Subject, figures: ClusterFigures, nowMs: number
   const steps = windowSteps(recent, isReplaced, isRouted)
   const window = sumOf(recent, steps)
   const late = sumOf(recent, RECENT_STEPS)
-  const tasksIn = (sums: ServiceSums, count: number): readonly ObservedTask[] =>
-    observedTasks(subject, sums, current, nodeId => hostOf(subject, figures.hosts.get(nodeId)?.slice(0, count)))
+  const hostsOf = (nodeId: string): ByAge<HostResources> => figures.hosts.get(nodeId) ?? []
+  const whileWaiting = (nodeId: string, taskId: string): ByAge<HostResources> => {
+    const waits = recent
+      .slice(0, steps)
+      .map(step => step?.tasks.find(({ key }) => key === taskId)?.usage?.waitingMs ?? 0)
+    return hostsOf(nodeId).filter((_, age) => 2 * (waits[age] ?? -1) >= Math.max(...waits))
+  }
   return {
     ...totalOf(window.tasks),
     ...{ isRouted, troubles, deployments },
@@ -107,8 +110,8 @@ export function observe(subject: Subject, figures: ClusterFigures, nowMs: number
     isDown: serving.length === 0 && !isJobMode(serviceMode(service)),
     desiredTasks: tasks.filter(occupiesSlot).length,
     windowMs: Math.max(1, steps - 1) * REQUEST_STEP_MS,
-    tasks: tasksIn(window, steps),
-    lateTasks: tasksIn(late, RECENT_STEPS).filter(({ isCurrent }) => isCurrent),
+    tasks: observedTasks(subject, window, current, whileWaiting),
+    lateTasks: observedTasks(subject, late, current, hostsOf).filter(({ isCurrent }) => isCurrent),
     unobserved: serving.filter(({ id }) => !late.tasks.some(row => row.key === id && row.usage)).map(shortName),
     paths: printablePaths(window),
     hourPaths: printablePaths(figures.all),
@@ -119,28 +122,13 @@ export function observe(subject: Subject, figures: ClusterFigures, nowMs: number
   }
 }
 
-/** The window ends where a task answered that a deployment has replaced, so that a mended fault is not blamed. */
-function windowSteps(recent: ByAge<ServiceSums>, isReplaced: (taskId: string) => boolean, isRouted: boolean): number {
-  let requests = 0
-  for (let age = 0; age < RECENT_STEPS; age++) {
-    const tasks = recent[age]?.tasks ?? []
-    if (age >= WINDOW_STEPS && (requests >= WINDOW_REQUESTS || !isRouted)) return age
-    if (tasks.some(({ key }) => isReplaced(key))) return age
-    requests += totalOf(tasks).counts.requests
-  }
-  return RECENT_STEPS
-}
-
-function sumOf(recent: ByAge<ServiceSums>, steps: number): ServiceSums {
-  return recent.slice(0, steps).reduce<ServiceSums>((sum, step) => addSums(sum, step ?? NO_SUMS), NO_SUMS)
-}
-
 function observedTasks(
-  { tasks, nodes }: Subject,
+  subject: Subject,
   sums: ServiceSums,
   current: ReadonlySet<string>,
-  hostOn: (nodeId: string) => ObservedHost | undefined,
+  hostSteps: (nodeId: string, taskId: string) => ByAge<HostResources>,
 ): readonly ObservedTask[] {
+  const { tasks, nodes } = subject
   return sums.tasks
     .filter(({ key }) => key !== '')
     .map(row => {
@@ -151,7 +139,7 @@ function observedTasks(
         id: row.key,
         name: task === undefined ? row.key : shortName(task),
         node: node === undefined ? '' : hostnameOf(node),
-        host: node && hostOn(node.id),
+        host: node && hostOf(subject, hostSteps(node.id, row.key)),
         isCurrent: current.has(row.key),
       }
     })
@@ -162,7 +150,7 @@ function shortName(task: Task): string {
   return `${task.serviceAnnotations?.name ?? ''}.${taskSlotText(task)}`
 }
 
-function hostOf({ service, maySee }: Subject, recent: ByAge<HostResources> = []): ObservedHost | undefined {
+function hostOf({ service, maySee }: Subject, recent: ByAge<HostResources>): ObservedHost | undefined {
   const steps = recent.flatMap(step => step ?? [])
   if (steps.length === 0) return undefined
   const meanCpus = (rows: readonly { readonly cpuUs: number }[]): number =>

@@ -155,6 +155,19 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
   ['a revision that fails as much', deployed({ errors: 2 }, () => ({ requests: 50, errors: 1 })), /^none/],
   ['a revision that failed only later', deployed({}, age => ({ errors: age > 5 ? 0 : 8 })), /^application/],
   ['one slow path, as plain text', always({}, { path: '/\x1b[2J', requests: 2, ms: 900 }), /^path: .*: \/\\u001b\[2J/],
+  [
+    'a slow replica that has just begun, after a busy start',
+    {
+      work: age => [
+        { usage: { waitingMs: age > 3 ? 4_000 : 0 } },
+        { task: 'new2', ms: age > 1 ? 30 : 400, usage: { waitingMs: age > 3 ? 4_000 : 0 } },
+      ],
+    },
+    /^replica/,
+  ],
+  ['a slow path that has just ended', { work: age => [{}, { path: '/a', ms: age === 3 ? 900 : 30 }] }, /^path/],
+  ['one that ended half a minute ago', { work: age => [{}, { path: '/a', ms: age > 3 ? 900 : 30 }] }, /^none/],
+  ['a few slow requests', { work: age => [{ requests: 4, ms: age === 2 ? 900 : 30 }] }, /^unknown: .*too few slow/],
   ['a long poll', always({}, { path: '/updates', requests: 2, ms: 25_000 }), /^none: .*\/updates/],
   ['a short long poll with a known name', always({}, { path: '/socket.io/', ms: 2_000 }), /^none/],
   [

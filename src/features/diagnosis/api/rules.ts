@@ -6,13 +6,24 @@ import { binarySize } from '../../../base/human-size.ts'
 import { millisecondsText, percentText, type Cause, type Verdict } from '../model.ts'
 import { responseMs, totalOf, type Usage } from '../node/sums.ts'
 import type { Neighbour, Observations, ObservedTask } from './observe.ts'
-import { busyMs, isOften, medianMs, SLOW_MS, slowRequests, trafficOf, without, type Traffic } from './traffic.ts'
+import {
+  BAD_SHARE,
+  badRequests,
+  busyMs,
+  medianMs,
+  SAMPLE_MIN,
+  SLOW_MS,
+  slowRequests,
+  trafficOf,
+  without,
+  type Traffic,
+} from './traffic.ts'
 
 /** Lost time is a cause if it is at least this share of the time that visitors waited. */
 const LOST_SHARE = 0.4
 /** A neighbour is to blame if it has at least this share of the CPU time that its host uses. */
 const NEIGHBOUR_SHARE = 0.2
-/** A task or path stands out if its median, or its share of errors, is this many times that of the others. */
+/** A task or path stands out if its mean time, or its share of errors, is this many times that of the others. */
 const OUTLIER_FACTOR = 3
 /** A deployment is slower if its median has grown by both of these. */
 const SLOWER_FACTOR = 1.5
@@ -36,6 +47,7 @@ const RULES: readonly Rule[] = [
   slowerRevision,
   failingRevision,
   onePath,
+  tooFewBadRequests,
   application,
   tooFewRequests,
 ]
@@ -58,7 +70,7 @@ function fullHost(seen: Observations): Verdict | undefined {
     'full-host',
     `${nodesOf(killed)} ran out of memory${seen.isDown ? `, and ${seen.name} is down` : ''}`,
     [
-      `In the last two minutes the kernel killed ${processes(usage.hostKills)} of ${namesOf(killed)} for the host's sake.`,
+      `In the last two minutes the kernel killed ${processes(usage.hostKills)} of ${namesOf(killed)} because the node was full.`,
       largest && `The largest user of memory there was ${nameOf(largest)}, with ${size(largest.memoryBytes)}.`,
     ],
     "Raising this service's limit cannot help. Limit or move the largest user, or add memory. " +
@@ -120,12 +132,13 @@ function cpuShortage(seen: Observations, traffic: Traffic): Verdict | undefined 
   const evidence = [
     `${namesOf(held)} waited for a CPU ${lostText(seen, waitOf(usage))}.`,
     `${node} used ${host.cpus.toFixed(1)} of its ${counted(host.cpuCount, 'CPU')}.`,
-    largest && `Its largest container or service was ${nameOf(largest)}, with ${largest.cpus.toFixed(2)}.`,
+    largest && `Among its containers, ${nameOf(largest)} used the most: ${largest.cpus.toFixed(2)}.`,
     symptom(seen, traffic),
   ]
   const isLarge = largest !== undefined && largest.cpus >= NEIGHBOUR_SHARE * host.cpus
   if (isLarge && !largest.isOwn) {
-    const remedy = `Give ${nameOf(largest)} a CPU limit (\`--limit-cpu\`), or move one of the two to another node.`
+    const limit = largest.name === undefined ? 'Ask an admin to limit its CPU' : `Limit its CPU (\`--limit-cpu\`)`
+    const remedy = `${limit}, or move one of the two to another node.`
     return verdict('neighbour', `A neighbour takes the CPUs of ${node}: ${nameOf(largest)}`, evidence, remedy)
   }
   const remedy = isLarge
@@ -237,6 +250,19 @@ function onePath(seen: Observations, traffic: Traffic): Verdict | undefined {
   )
 }
 
+/** The rules above could not yet have singled out a task or path. */
+function tooFewBadRequests(seen: Observations, { counts, isHanging }: Traffic): Verdict | undefined {
+  const bad = badRequests(counts)
+  if (isHanging || bad === 0 || bad < BAD_SHARE * counts.requests || bad >= 2 * SAMPLE_MIN) return undefined
+  const evidence = `${bad} of ${counted(counts.requests, 'request')} in ${windowText(seen)} were slow or failed.`
+  return verdict(
+    'unknown',
+    'I cannot tell: too few slow or failed requests',
+    [evidence],
+    'Use the site, and ask again.',
+  )
+}
+
 function application(seen: Observations, traffic: Traffic): Verdict | undefined {
   const logs = `\`shoal service logs ${seen.name}\``
   if (!traffic.isSlow || seen.usage === undefined)
@@ -329,19 +355,16 @@ function outlierOf<Row extends { readonly counts: RequestCounts }>(
 ): { readonly row: Row; readonly fault: string; readonly evidence: string } | undefined {
   for (const row of rows.toSorted((a, b) => responseMs(b.counts) - responseMs(a.counts))) {
     const others = without(all, row.counts)
-    const ownMs = medianMs(row.counts)
-    const othersMs = medianMs(others)
-    if (ownMs === undefined || othersMs === undefined) continue
-    const hasMost = (count: (counts: RequestCounts) => number): boolean => count(row.counts) > count(others)
-    if (ownMs >= SLOW_MS && ownMs >= OUTLIER_FACTOR * othersMs && othersMs < Infinity && hasMost(responseMs))
-      return {
-        row,
-        fault: 'is slow',
-        evidence: `Its median is ${medianText(row.counts)}, and that of the others ${medianText(others)}.`,
-      }
-    const isFailing = isOften(row.counts.errors, all) && hasMost(({ errors }) => errors)
-    // At its rate, the others would have had several errors too.
-    if (isFailing && errorShare(row.counts) * others.requests >= OUTLIER_FACTOR * (others.errors + 2))
+    if (others.requests < SAMPLE_MIN) continue
+    const standsOut = (bad: number, amount: (counts: RequestCounts) => number): boolean =>
+      bad >= Math.max(SAMPLE_MIN, BAD_SHARE * row.counts.requests) &&
+      amount(row.counts) > amount(others) &&
+      amount(row.counts) / row.counts.requests >= (OUTLIER_FACTOR * amount(others)) / others.requests
+    if (standsOut(slowRequests(row.counts), responseMs)) {
+      const evidence = `${slowText(row.counts)} there, and ${slowRequests(others)} of ${others.requests} elsewhere.`
+      return { row, fault: 'is slow', evidence }
+    }
+    if (standsOut(row.counts.errors, ({ errors }) => errors))
       return {
         row,
         fault: 'fails',
@@ -368,9 +391,12 @@ function fromTrouble({ title, cause, remedy }: Trouble): Verdict {
 function symptom(seen: Observations, { counts, isHanging, isSlow }: Traffic): string | undefined {
   if (!seen.isRouted) return undefined
   if (isHanging) return 'Requests are waiting, and next to none is answered.'
-  const of = `of ${counted(counts.requests, 'request')}`
-  if (!isSlow) return counts.errors > 0 ? `${counts.errors} ${of} failed.` : 'Some requests are still waiting.'
-  return `${slowRequests(counts)} ${of} took over ${millisecondsText(SLOW_MS)} or got no answer.`
+  if (isSlow) return `${slowText(counts)}.`
+  return counts.errors > 0 ? `${errorText(counts)} failed.` : 'Some requests are still waiting.'
+}
+
+function slowText(counts: RequestCounts): string {
+  return `${slowRequests(counts)} of ${counted(counts.requests, 'request')} took over ${SLOW_MS}ms or got no answer`
 }
 
 function raiseLimit(name: string, resource: 'memory' | 'cpu', stack: string | undefined): string {

@@ -13,7 +13,7 @@ import type { Observations, ObservedTask } from './observe.ts'
 export const SLOW_MS = 300
 /** Requests are slow, or failing, if at least this many and this share of them are. */
 const BAD_MIN = 3
-const BAD_SHARE = 0.05
+export const BAD_SHARE = 0.05
 /** Fewer requests say nothing about a task or a path. */
 export const SAMPLE_MIN = 5
 /** A path that always takes this long, without computing, is taken for a long poll. */
@@ -60,6 +60,10 @@ export function trafficOf(seen: Observations): Traffic {
 /** The number of requests that were slow or unanswered. */
 export function slowRequests({ times, unanswered }: RequestCounts): number {
   return countTimes(times) - countTimes(times, SLOW_MS) + unanswered
+}
+
+export function badRequests(counts: RequestCounts): number {
+  return Math.min(counts.requests, slowRequests(counts) + counts.errors)
 }
 
 /** The median, in which unanswered requests are the slowest; undefined with too few requests. */

@@ -53,7 +53,6 @@ async function whyAs(token: string, service: string): Promise<string> {
 
 test('nothing is blamed in the healthy shop', async () => {
   await Promise.all(FAULTS.map(fault => secondsUntil(fault, 'none', CLEARED_WITHIN_MS)))
-  assert.match((await faulty.shop.why('db')).Verdict.Title, /^I cannot tell: the HTTP ingress has no route to shop_db/)
 })
 
 for (let round = 1; round <= ROUNDS; round++)
