@@ -20,16 +20,20 @@ const SECOND = `${MARKER}-second`
 const PRINT = 'BEGIN { print toupper(ENVIRON["DATABASE_URL"]) }'
 const REQUIRE = 'BEGIN { print ENVIRON["DATABASE_URL"]; exit ENVIRON["DATABASE_URL"] !~ /^marker-/ }'
 const BASE = { image: 'bare', pull_policy: 'never', init: true, environment: { DATABASE_URL: 'secret://database-url' } }
+const HEALTHCHECK = { test: ['CMD', 'awk', REQUIRE], interval: '1s', timeout: '20s' }
+const ON_WORKER = { placement: { constraints: ['node.hostname==h2'] } }
 const SERVICES = {
+  owner: { ...BASE, command: 'httpd -f -p 81', network_mode: 'none', deploy: ON_WORKER },
+  sidecar: { ...BASE, command: 'httpd -f -p 82', network_mode: 'service:owner', healthcheck: HEALTHCHECK },
   migrate: { ...BASE, command: ['awk', PRINT], restart: 'no' },
   web: {
     ...BASE,
     command: 'httpd -f -h /www',
-    healthcheck: { test: ['CMD', 'awk', REQUIRE], interval: '1s', timeout: '20s' },
+    healthcheck: HEALTHCHECK,
     post_start: [{ command: ['awk', REQUIRE] }],
     depends_on: { migrate: { condition: 'service_completed_successfully' } },
     'x-shoal-http': { host: 'shop.test', port: 80, tls: 'off' },
-    deploy: { replicas: 2, placement: { constraints: ['node.hostname==h2'] } },
+    deploy: { replicas: 2, ...ON_WORKER },
   },
 }
 
@@ -90,13 +94,13 @@ test('a missing secret is refused before anything changes, with the command that
   assert.equal(await lab.ok(1, 'service', 'ls', '-q'), '')
 })
 
-test('the main process, exec, health checks, hooks and one-off tasks get the value', async () => {
+test('the main process, exec, health checks, hooks, sidecars and one-off tasks get the value', async () => {
   await project.run(`secret create database-url ${secretFile(`${FIRST}\r\n`)}`)
   await project.run('up -q')
   await assertValue(FIRST)
   assert.match(await project.run('service logs --raw shop_migrate'), new RegExp(FIRST.toUpperCase()))
-  assert.match(await project.run(`service run shop_web awk '${PRINT}'`), new RegExp(FIRST.toUpperCase()))
-  assert.match(await project.run(`service run -e DATABASE_URL=own shop_web awk '${PRINT}'`), /^OWN$/m)
+  assert.match(await project.run(`task run shop_web awk '${PRINT}'`), new RegExp(FIRST.toUpperCase()))
+  assert.match(await project.run(`task run -e DATABASE_URL=own shop_web awk '${PRINT}'`), /^OWN$/m)
   const [id = ''] = await containers()
   assert.doesNotMatch(await lab.ok(2, 'exec', id, 'ls', '-l', '/proc/1/fd'), /memfd/)
 })
@@ -155,7 +159,7 @@ test('a daemon that restarts while no manager answers still gives it to execs an
   await lab.start(1)
   await awaitStatus(lab, '10.99.0.1', 'shop.test', 200)
   assert.deepEqual(await containers(), before)
-  assert.match(await project.run(`service run shop_web awk '${PRINT}'`), new RegExp(FIRST.toUpperCase()))
+  assert.match(await project.run(`task run shop_web awk '${PRINT}'`), new RegExp(FIRST.toUpperCase()))
 })
 
 test('a rotation fails no request, repeats no migration, survives up and can be undone', async () => {
@@ -168,19 +172,18 @@ test('a rotation fails no request, repeats no migration, survives up and can be 
     elsewhere.run(`secret update --restart database-url ${secretFile(`${SECOND}\n`)}`),
   )
   await assertValue(SECOND)
-  assert.equal(await migrations(), before)
   const rotated = await containers()
   await project.run('up -q')
-  assert.deepEqual(await containers(), rotated)
+  assert.deepEqual([await containers(), await migrations()], [rotated, before])
   await elsewhere.run('service rollback -q shop_web')
   await assertValue(FIRST)
 })
 
 test('tasks get the value again after a reboot, and a container from before does not start without it', async () => {
-  const [old = ''] = await containers()
+  const old = await lab.ok(2, 'ps', '-q', '-f', 'name=shop_owner')
   await lab.lab('reboot', '2')
   await lab.start(2)
-  assert.match((await lab.docker(2, 'start', old)).stderr, /were only in memory|No such container/)
+  assert.match((await lab.docker(2, 'start', old)).stderr, /were only in memory/)
   await assertValue(FIRST)
   await assertNotInFiles()
 })
