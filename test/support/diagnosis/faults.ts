@@ -194,7 +194,8 @@ export class FaultyShop implements AsyncDisposable {
   }
 
   async #createNeighbour(name: string, replicas: number, ...command: readonly string[]): Promise<void> {
-    const flags = `-d --no-resolve-image --stop-signal KILL --replicas ${replicas} --constraint node.hostname==h${SMALL_HOST}`
+    const place = `--replicas ${replicas} --constraint node.hostname==h${SMALL_HOST}`
+    const flags = `-d --no-resolve-image --stop-signal KILL ${place}`
     await this.shop.lab.ok(1, 'service', 'create', '--name', name, ...flags.split(' '), 'python:3.11-slim', ...command)
   }
 

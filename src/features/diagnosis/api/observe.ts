@@ -29,7 +29,7 @@ export interface Subject {
   readonly maySee: (serviceId: string) => boolean
 }
 
-/** A service or container on a host, with its mean CPU use and its most memory. Unnamed if the caller may not see it. */
+/** A service or container on a host, with its mean CPU and peak memory. Unnamed if the caller may not see it. */
 export interface Neighbour {
   readonly name: string | undefined
   readonly isOwn: boolean

@@ -70,7 +70,8 @@ function fullHost(seen: Observations): Verdict | undefined {
     'full-host',
     `${nodesOf(killed)} ran out of memory${seen.isDown ? `, and ${seen.name} is down` : ''}`,
     [
-      `In the last two minutes the kernel killed ${processes(usage.hostKills)} of ${namesOf(killed)} because the node was full.`,
+      `In the last two minutes the kernel killed ${processes(usage.hostKills)} of ${namesOf(killed)},`,
+      'because the node was full.',
       largest && `The largest user of memory there was ${nameOf(largest)}, with ${size(largest.memoryBytes)}.`,
     ],
     "Raising this service's limit cannot help. Limit or move the largest user, or add memory. " +
@@ -219,7 +220,7 @@ function slowerRevision(seen: Observations, traffic: Traffic): Verdict | undefin
   // A deployment that was fast for a while is not what has changed.
   const wasFast = seen.sincePoints.some(point => medianMs(point) !== undefined && !isSlower(point))
   if (!isSlower(now) || !isSlower(since.counts) || wasFast) return undefined
-  const evidence = `The median was ${millisecondsText(beforeMs)} before it, and has been ${medianText(since.counts)} since.`
+  const evidence = `The median was ${millisecondsText(beforeMs)} before it, and ${medianText(since.counts)} since.`
   return verdict('revision', `The last deployment made ${seen.name} slower`, [evidence], rollBack(seen))
 }
 
@@ -286,7 +287,7 @@ function application(seen: Observations, traffic: Traffic): Verdict | undefined 
       evidence,
       `Compare the nodes' load in the dashboard, and read ${logs}.`,
     )
-  const remedy = `Look at what it calls (a database, another service, a disk), at its number of workers, and at ${logs}.`
+  const remedy = `Look at what it calls (a database, another service, a disk), its number of workers, and ${logs}.`
   return verdict('application', 'In the application: it waits rather than computes', evidence, remedy)
 }
 
@@ -294,7 +295,7 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
   if (counts.requests >= REQUESTS_MIN && !isSlow) return undefined
   const trouble = seen.troubles.find(({ severity }) => severity === 'critical')
   if (trouble !== undefined) return fromTrouble(trouble)
-  const resources = seen.usage && 'No kill for memory was observed, and no time lost to a CPU limit that would matter.'
+  const resources = seen.usage && 'No kill for memory and no heavy throttling was observed.'
   if (!seen.isRouted)
     return verdict(
       'unknown',
@@ -321,7 +322,8 @@ function nothingIsSlow(seen: Observations, { counts, longPolls }: Traffic): Verd
     'none',
     seen.unread.length === 0 ? 'Nothing is slow' : 'Nothing is slow on the nodes that gave figures',
     [
-      `Of ${counted(counts.requests, 'request')} in ${windowText(seen)}, 95% were answered within ${p95}, and ${counts.errors} failed.`,
+      `Of ${counted(counts.requests, 'request')} in ${windowText(seen)}, 95% were answered within ${p95},`,
+      `and ${counts.errors} failed.`,
       polls.length > 0 && `Taken for long polls and left out: ${someNames(polls)}.`,
       seen.troubles[0] && `A trouble is still listed: ${seen.troubles[0].title}.`,
     ],

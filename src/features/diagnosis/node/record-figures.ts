@@ -94,13 +94,8 @@ export function isDatabaseTask({ status, spec }: Task): boolean {
   return status?.database !== undefined || isDatabaseImage(spec?.container?.image ?? '')
 }
 
-const templates = new WeakMap<TaskSpec, string>()
-
 export function originOfTask({ meta, specVersion, spec }: Task): TaskOrigin | undefined {
-  if (spec === undefined) return undefined
-  const template = templates.get(spec) ?? templateOf(spec)
-  templates.set(spec, template)
-  return { createdAtMs: meta?.createdAtMs ?? 0, specVersion, template }
+  return spec && { createdAtMs: meta?.createdAtMs ?? 0, specVersion, template: templateOf(spec) }
 }
 
 /** Leaves out the fields whose change replaces no task. */

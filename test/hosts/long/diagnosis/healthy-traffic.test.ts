@@ -86,7 +86,7 @@ test(`${MINUTES} minutes of healthy traffic and deployments raise no trouble, an
     const times = visitors.times.get(`${release}`)?.toSorted((a, b) => a - b) ?? []
     const measured = times[Math.ceil(0.95 * times.length) - 1] ?? NaN
     const { P95Ms = NaN, Requests } = Deployments.at(-1)?.Figures ?? {}
-    const line = `release ${release}: p95 ${P95Ms} ms of ${Requests}; the visitors' ${measured.toFixed(0)} ms of ${times.length}`
+    const line = `release ${release}: p95 ${P95Ms} ms (${Requests}), measured ${measured.toFixed(0)} (${times.length})`
     t.diagnostic(line)
     assert.equal(Deployments.length, release)
     if (!(Math.abs(P95Ms - measured) <= 0.2 * measured)) faults.add(line)

@@ -1,4 +1,4 @@
-/** `shoal service why` names eight faults in gunicorn and PostgreSQL. `ROUNDS=3` repeats them; `DRAFT=1` prints them. */
+/** `shoal service why` names eight faults of a real shop. `ROUNDS=3` repeats them; `DRAFT=1` prints them. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { shoalOk } from '../../../support/dashboard-lab.ts'
