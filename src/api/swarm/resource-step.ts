@@ -55,6 +55,4 @@ export interface ResourceStep {
 export interface ResourceSteps {
   /** Calls the listener after each step, until the result is disposed. */
   subscribe(listener: (step: ResourceStep) => void): Disposable
-  /** The highest `memoryPeakBytes` of the service's tasks on this node in the last 14 days; 0 if none is known. */
-  memoryPeak(serviceId: string): Promise<number>
 }

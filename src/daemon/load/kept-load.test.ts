@@ -7,7 +7,7 @@ import type { KeptRange } from '../../api/dashboard/load-ranges.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
 import { KeptLoad } from './kept-load.ts'
-import { LoadSums, SERVICES_MAX, SLOT_BYTES } from './load-sums.ts'
+import { SERVICES_MAX, SLOT_BYTES } from './load-sums.ts'
 
 const STEP_MS = 300_000
 const HOUR_MS = 3_600_000
@@ -107,22 +107,4 @@ test('a disk that takes nothing is told once, and is written again when it does'
   rmSync(host.folder)
   await host.sample(2)
   assert.deepEqual((await host.cpus('cluster', '24h'))?.filter(Boolean), [2])
-})
-
-test("a task's peak outlasts a restart, and slots without peaks still open", async t => {
-  const { clock, logger, folder, ...host } = await createHost(t)
-  const load = { number: 0, microCpus: 0, memoryBytes: 0, diskPermille: 0, tasks: [] }
-  for (const memoryPeakBytes of [100, 900, 200]) {
-    host.kept.add(load, [{ serviceId: 'web', memoryPeakBytes }])
-    await host.kept[Symbol.asyncDispose]()
-    await clock.advance(HOUR_MS / 2)
-  }
-  const next = new KeptLoad({ folder, clock, logger })
-  assert.deepEqual([await next.memoryPeak('web'), await next.memoryPeak('db')], [900, 0])
-  const sums = new LoadSums(1)
-  sums.addPeak(7n, 900)
-  const earlier = Buffer.alloc(SLOT_BYTES)
-  sums.toBytes().subarray(0, -8).copy(earlier)
-  const read = LoadSums.read(earlier, 1)
-  assert.deepEqual([read?.services.size, read?.peaks.size], [1, 0])
 })

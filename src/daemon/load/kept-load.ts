@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { LOAD_RANGES, type KeptRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoad } from '../../api/generated/load.ts'
-import type { TaskResources } from '../../api/swarm/resource-step.ts'
 import type { LoadSeries } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -18,8 +17,6 @@ export interface KeptLoadDeps {
   readonly clock: Pick<Clock, 'nowMs'>
   readonly logger: Logger
 }
-
-type TaskPeak = Pick<TaskResources, 'serviceId' | 'memoryPeakBytes'>
 
 interface Mean extends Usage {
   readonly disk?: number
@@ -45,7 +42,7 @@ export class KeptLoad implements AsyncDisposable {
   }
 
   /** Never waits for the disk. */
-  add({ microCpus, memoryBytes, diskPermille, tasks }: NodeLoad, peaks: readonly TaskPeak[] = []): void {
+  add({ microCpus, memoryBytes, diskPermille, tasks }: NodeLoad): void {
     const step = Math.floor(this.#deps.clock.nowMs() / WRITE_MS)
     if (this.#pending?.step !== step) {
       // While the previous write still hangs, the finished interval's sums are dropped, so that writes do not pile up.
@@ -58,21 +55,11 @@ export class KeptLoad implements AsyncDisposable {
     sums.host.cpus += microCpus / 1e6
     sums.host.memoryBytes += memoryBytes
     sums.host.disk += diskPermille / 1000
-    for (const task of tasks)
-      sums.addService(this.#keyOf(task.serviceId), { cpus: task.microCpus / 1e6, memoryBytes: task.memoryBytes })
-    for (const { serviceId, memoryPeakBytes } of peaks) sums.addPeak(this.#keyOf(serviceId), memoryPeakBytes)
-  }
-
-  /** The most memory that one task of the service has held on this host in 14 days; 0 if none is known. */
-  async memoryPeak(serviceId: string): Promise<number> {
-    const key = serviceKey(serviceId)
-    const newest = Math.floor(this.#deps.clock.nowMs() / this.#fortnight.stepMs)
-    let bytes = this.#pending?.peaks.get(key) ?? 0
-    await this.#mutex.run(async () => {
-      for await (const sums of this.#fortnight.backwards(newest, LOAD_RANGES['14d'].steps))
-        bytes = Math.max(bytes, sums?.peaks.get(key) ?? 0)
-    })
-    return bytes
+    for (const task of tasks) {
+      const key = this.#keys.get(task.serviceId) ?? serviceKey(task.serviceId)
+      this.#keys.set(task.serviceId, key)
+      sums.addService(key, { cpus: task.microCpus / 1e6, memoryBytes: task.memoryBytes })
+    }
   }
 
   /**
@@ -102,12 +89,6 @@ export class KeptLoad implements AsyncDisposable {
   /** Writes the pending sums. After a restart, the daemon adds to the same time steps instead of overwriting them. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#write()
-  }
-
-  #keyOf(serviceId: string): bigint {
-    const key = this.#keys.get(serviceId) ?? serviceKey(serviceId)
-    this.#keys.set(serviceId, key)
-    return key
   }
 
   /** Writes the pending sums to both files. Never rejects: a failed write only leaves a gap in that file. */

@@ -20,7 +20,7 @@ export interface LoadSamplerDeps {
   readonly containers: () => readonly ContainerUsage[]
   /** The used fraction of the disk, from 0 to 1. */
   readonly disk: () => Promise<number>
-  readonly kept: Pick<KeptLoad, 'add' | 'history' | 'memoryPeak'>
+  readonly kept: Pick<KeptLoad, 'add' | 'history'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -54,10 +54,6 @@ export class LoadSampler implements ResourceSteps {
   subscribe(listener: (step: ResourceStep) => void): Disposable {
     this.#listeners.add(listener)
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
-  }
-
-  async memoryPeak(serviceId: string): Promise<number> {
-    return this.#deps.kept.memoryPeak(serviceId)
   }
 
   /** Counts a kill in the current step. */
@@ -127,7 +123,7 @@ export class LoadSampler implements ResourceSteps {
     })
     const diskPermille = Math.round(this.#disk * 1000)
     this.#latest = { number, microCpus: Math.round(cpus * 1e6), memoryBytes, diskPermille, tasks: loads }
-    kept.add(this.#latest, tasks)
+    kept.add(this.#latest)
     this.#forgetEnded(number, loads.length)
     const step = { atMs: clock.nowMs(), durationMs, host: { ...capacity, cpuUs, memoryBytes, largestUsers }, tasks }
     for (const listener of this.#listeners) listener(step)

@@ -10,9 +10,6 @@ const SERVICE_BYTES = 16
 /** Maximum services stored per node and time step. Beyond it, those that used the most memory are kept. */
 export const SERVICES_MAX = 510
 
-/** A peak, and the checksum after the peaks. */
-const PEAK_BYTES = 4
-
 export interface Usage {
   cpus: number
   memoryBytes: number
@@ -26,8 +23,6 @@ export class LoadSums {
   readonly host = { cpus: 0, memoryBytes: 0, disk: 0 }
   /** By serviceKey(). */
   readonly services = new Map<bigint, Usage>()
-  /** The most memory that one task has held, by serviceKey(). */
-  readonly peaks = new Map<bigint, number>()
 
   constructor(step: number) {
     this.step = step
@@ -44,12 +39,6 @@ export class LoadSums {
     Object.assign(sums.host, usageAt(16), { disk: slot.readFloatLE(24) })
     for (let at = HEAD_BYTES; at < end; at += SERVICE_BYTES)
       sums.services.set(slot.readBigUInt64LE(at), usageAt(at + 8))
-    const peaksEnd = end + peakCount(sums.services.size) * PEAK_BYTES
-    // Versions before 0.5.0 write no peaks, and leave those of an earlier write behind, which then fail the checksum.
-    if (peaksEnd + PEAK_BYTES > slot.length || slot.readUInt32LE(peaksEnd) !== crc32c(slot.subarray(0, peaksEnd)))
-      return sums
-    for (const [at, key] of [...sums.services.keys()].slice(0, peakCount(sums.services.size)).entries())
-      sums.peaks.set(key, slot.readFloatLE(end + at * PEAK_BYTES))
     return sums
   }
 
@@ -60,24 +49,17 @@ export class LoadSums {
     this.services.set(key, sum)
   }
 
-  addPeak(key: bigint, bytes: number): void {
-    // A task may be killed before its first sample, and a peak is stored only beside its service's sums.
-    this.addService(key, { cpus: 0, memoryBytes: 0 })
-    this.peaks.set(key, Math.max(bytes, this.peaks.get(key) ?? 0))
-  }
-
-  add({ samples, host, services, peaks }: LoadSums): this {
+  add({ samples, host, services }: LoadSums): this {
     this.samples += samples
     for (const column of ['cpus', 'memoryBytes', 'disk'] as const) this.host[column] += host[column]
     for (const [key, usage] of services) this.addService(key, usage)
-    for (const [key, bytes] of peaks) this.addPeak(key, bytes)
     return this
   }
 
   /** At most SLOT_BYTES. */
   toBytes(): Buffer {
     const services = [...this.services].sort(([, a], [, b]) => b.memoryBytes - a.memoryBytes).slice(0, SERVICES_MAX)
-    const bytes = Buffer.alloc(SLOT_BYTES)
+    const bytes = Buffer.alloc(HEAD_BYTES + services.length * SERVICE_BYTES)
     let at = 4
     for (const number of [this.step, this.samples, services.length]) at = bytes.writeUInt32LE(number, at)
     for (const sum of [this.host.cpus, this.host.memoryBytes, this.host.disk]) at = bytes.writeFloatLE(sum, at)
@@ -85,16 +67,9 @@ export class LoadSums {
       at = bytes.writeBigUInt64LE(key, at)
       for (const sum of [cpus, memoryBytes]) at = bytes.writeFloatLE(sum, at)
     }
-    bytes.writeUInt32LE(crc32c(bytes.subarray(4, at)))
-    for (const [key] of services.slice(0, peakCount(services.length)))
-      at = bytes.writeFloatLE(this.peaks.get(key) ?? 0, at)
-    return bytes.subarray(0, bytes.writeUInt32LE(crc32c(bytes.subarray(0, at)), at))
+    bytes.writeUInt32LE(crc32c(bytes.subarray(4)))
+    return bytes
   }
-}
-
-/** How many peaks fit behind the sums, in the order of the services: all of up to 408 services. */
-function peakCount(services: number): number {
-  return Math.min(services, (SLOT_BYTES - HEAD_BYTES - services * SERVICE_BYTES) / PEAK_BYTES - 1)
 }
 
 /** An 8-byte hash that replaces a service's id on disk, at a third of its size. */

@@ -24,7 +24,6 @@ function startSampler(t: TestContext) {
     disk: async () => 0.5,
     kept: {
       add: () => undefined,
-      memoryPeak: async () => 0,
       history: async () => ({ cluster: { cpus: [2, null, 3], memoryBytes: [1, null, 1] } }),
     },
     clock,

@@ -15,7 +15,7 @@ const DELAYED_SHARE = 0.25
 
 export interface ShortageWatchDeps {
   readonly engine: Pick<LocalEngine, 'usages' | 'memoryKills'>
-  readonly resources: Pick<ResourceSteps, 'subscribe'>
+  readonly resources: ResourceSteps
   readonly clock: Pick<Clock, 'nowMs'>
 }
 
