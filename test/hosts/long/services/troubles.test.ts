@@ -152,7 +152,8 @@ test('faults at once are one trouble each, without secrets, and the same under t
   const held = ['curl', '-sZ', '--parallel-immediate', '-m', '600', '-H', 'Host: held.test', '10.99.0.2/[1-4]']
   const patient = lab.lab('client', ...held)
   const names = ['crash-loop crash', 'http-errors wrong', 'certificate secure.test', 'tasks-pending big']
-  const all = [...names, 'backup-failed data', 'rolled-back shop', 'http-errors left', 'http-errors held']
+  const ofSites = ['route-broken wrong', 'http-errors left', 'http-errors held']
+  const all = [...names, ...ofSites, 'backup-failed data', 'rolled-back shop']
   await meanwhile(
     () => lab.lab('client', 'sh', '-c', urls.join(';')),
     async () => {
