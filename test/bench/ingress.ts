@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- ingress CHECKOUT [rounds] [seconds]`: throughput and processor time of the HTTP ingress, beside that
+ * `npm run bench -- ingress CHECKOUT [rounds] [seconds]`: throughput and CPU time of the HTTP ingress, beside that
  * of another checkout that is built. Each has a host of its own, and they take turns.
  */
 import { join, resolve } from 'node:path'

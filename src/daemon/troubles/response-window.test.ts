@@ -25,7 +25,7 @@ function site() {
   return { clock, window, serve }
 }
 
-test('a healthy service is reported only while the leader watches it, and only while requests are counted', async () => {
+test('a healthy service is reported only while the leader watches it and requests are counted', async () => {
   const { clock, window, serve } = site()
   assert.equal(serve(5, [lost('/', 1, 99)]), '')
   window.watch(['web'])

@@ -72,7 +72,7 @@ export async function accessLogReply(request: ApiRequest, deps: LogRouteDeps): P
   return { kind: 'lines', values: messages(), progress: false }
 }
 
-/** The services whose requests the caller may see; undefined for admins, who also see the dashboard's and stray ones. */
+/** The services whose requests the caller may see; undefined for admins, who also see the dashboard's. */
 async function visibleServices(request: ApiRequest, deps: LogRouteDeps): Promise<readonly string[] | undefined> {
   if (isAdmin(request)) return undefined
   const scope = scopeOf(request)
