@@ -122,8 +122,10 @@ export class Team {
       Number(nodes.find(({ ID }) => ID === NodeID)?.Description?.Hostname?.[1])
     const filters = JSON.stringify({ service: [service], 'desired-state': ['running', 'ready'] })
     const tasks = replicas === 0 ? [] : await hosts.api().get('/tasks', { filters })
-    assert.equal(tasks.length, replicas)
     const waiting = tasks.filter(task => task.Status?.State !== 'running' || !hosts.running.includes(hostOf(task)))
+    // Scaling down keeps the last healthy task while all remaining replicas wait.
+    const isOneKept = waiting.length === replicas && tasks.length === replicas + 1
+    if (!isOneKept) assert.equal(tasks.length, replicas)
     const reasons = waiting.map(({ Status }) => (Status?.State === 'pending' ? (Status.Err ?? '') : ''))
     assert(
       reasons.every(reason => /volume/.test(reason) && !/is being|not known yet/.test(reason)),
