@@ -1,4 +1,13 @@
-import { binarySize } from '../../base/human-size.ts'
+import { binarySize, exactSize } from '../../base/human-size.ts'
+
+/** A service's memory settings in a generated stack file. Their indentation tells them from variables and labels. */
+const MEMORY_SETTING =
+  /^( {4}(?:mem_limit|mem_reservation|shm_size): | {8}(?:limits|reservations):\n(?: {10}.*\n)*? {10}memory: )"(\d+)"$/gm
+
+/** A generated stack file with its memory sizes as people write them: `64M` for `"67108864"`. */
+export function withSizeUnits(file: string): string {
+  return file.replace(MEMORY_SETTING, (_, key: string, bytes: string) => `${key}"${exactSize(Number(bytes))}"`)
+}
 
 /** `3 tasks`, `1 task`. */
 export function counted(count: number, one: string, several = `${one}s`): string {

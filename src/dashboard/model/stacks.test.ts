@@ -6,6 +6,7 @@ import type { StackChange } from '../../api/engine/stack-json.ts'
 import { NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { ClusterState } from './cluster-state.ts'
 import { changedValues, changeSummary, deploymentsOf, type Deployment, type Revision } from './deployments.ts'
+import { withSizeUnits } from './format.ts'
 import { overviewOf } from './overview.ts'
 import { stackSummaries } from './stacks.ts'
 import { readViewAddress } from './view-address.ts'
@@ -117,4 +118,20 @@ test('bookmarks of the view "files" lead to the views of stacks, secrets and con
     ),
     ['stacks', 'stack-file shop', 'stack-file', 'secrets', 'config x', 'stack %E0'],
   )
+})
+
+test("the editor gives memory sizes a unit, and leaves a variable's digits alone", () => {
+  const file = (size: string): string =>
+    `services:
+  web:
+    deploy:
+      resources:
+        limits:
+          cpus: "0.5"
+          memory: "${size}"
+    environment:
+      memory: "67108864"
+    shm_size: "${size}"
+`
+  assert.equal(withSizeUnits(file('67108864')), file('64M'))
 })

@@ -37,8 +37,7 @@ export const STATUS = command({
 
 function describeStatus(status: TroublesJson, nowMs: number): string {
   const { Role, Cluster, Stacks, Notes = [], Troubles, Omitted, Incomplete } = status
-  const hint = Cluster?.Services === 0 ? '' : ' If a site is slow, ask "shoal service why SERVICE".'
-  const none = (Cluster ?? Stacks) === undefined ? 'No troubles on this host.' : `No troubles.${hint}`
+  const none = (Cluster ?? Stacks) === undefined ? 'No troubles on this host.' : 'No troubles.'
   const scope = Stacks === undefined ? ROLE_NOTES[Role] : `Your stacks: ${printableLine(Stacks.join(', '))}`
   const notes = [Cluster?.Note, Cluster?.BackupNote, ...Notes.map(({ Text }) => Text)]
   const isChecking = Incomplete === true && Cluster?.Leader !== ''

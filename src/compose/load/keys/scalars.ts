@@ -1,5 +1,5 @@
 import { goDuration, parseDurationNs } from '../../../base/duration.ts'
-import { exactSize, parseBinarySize } from '../../../base/human-size.ts'
+import { parseBinarySize } from '../../../base/human-size.ts'
 import type { Duration, Size } from '../../model-parts.ts'
 import { foreignCharacter } from '../yaml/foreign-character.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
@@ -130,7 +130,7 @@ export function size({ acceptsNumber = false, allowsUnlimited = false } = {}): S
       const hint = typeof value === 'number' ? `; put it in quotes: "${value}"` : ''
       return refuse(tree, path, reader, withCause(tree, wanted + hint))
     },
-    write: bytes => (acceptsNumber && bytes === -1 ? bytes : exactSize(bytes)),
+    write: bytes => (acceptsNumber && bytes === -1 ? bytes : String(bytes)),
   }
 }
 

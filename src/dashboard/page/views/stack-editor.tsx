@@ -2,6 +2,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StackFileRequest } from '../../../api/dashboard/actions.ts'
 import type { StackDeployed, StackPlan } from '../../../api/engine/stack-json.ts'
+import { withSizeUnits } from '../../model/format.ts'
 import { stackPath } from '../../model/stacks.ts'
 import { linkTo, useDashboard, useGet, useHasRole } from '../dashboard.ts'
 import { Dialog } from '../dialog.tsx'
@@ -45,7 +46,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
   const [shouldPrune, setShouldPrune] = useState(false)
   const [isUncovered, setUncovered] = useState(edited !== undefined)
   const [error, setError] = useState('')
-  const text = edited ?? deployedFile.value?.File ?? (stack === '' ? EXAMPLE : '')
+  const text = edited ?? withSizeUnits(deployedFile.value?.File ?? (stack === '' ? EXAMPLE : ''))
   const post = async <T extends StackPlan | StackDeployed>(
     query: '' | '?plan=1',
     more: Partial<StackFileRequest> = {},

@@ -168,7 +168,7 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
   ['a slow path that has just ended', { work: age => [{}, { path: '/a', ms: age === 3 ? 900 : 30 }] }, /^path/],
   ['one that ended half a minute ago', { work: age => [{}, { path: '/a', ms: age > 3 ? 900 : 30 }] }, /^none/],
   ['a few slow requests', { work: age => [{ requests: 4, ms: age === 2 ? 900 : 30 }] }, /^unknown: .*too few slow/],
-  ['a long poll', always({}, { path: '/updates', requests: 2, ms: 25_000 }), /^none: .*\/updates/],
+  ['a long poll', always({}, { path: '/updates', requests: 2, ms: 25_000 }), /^none: .* apart from \/updates, which/],
   ['a short long poll with a known name', always({}, { path: '/socket.io/', ms: 2_000 }), /^none/],
   [
     'a slow path beside a long poll',

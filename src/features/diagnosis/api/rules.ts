@@ -10,6 +10,7 @@ import {
   BAD_SHARE,
   badRequests,
   busyMs,
+  LONG_POLL_PATH,
   medianMs,
   SAMPLE_MIN,
   SLOW_MS,
@@ -318,16 +319,19 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
 function nothingIsSlow(seen: Observations, { counts, longPolls }: Traffic): Verdict {
   const p95 = millisecondsText(percentileMs(counts.times, 0.95) ?? 0)
   const polls = longPolls.map(({ key, counts: held }) => `${key} (${millisecondsText(percentileMs(held.times, 0.5))})`)
+  // Only its author knows whether a path without a telling name is meant to take that long.
+  const doubtful = someNames(longPolls.flatMap(({ key }) => (LONG_POLL_PATH.test(key) ? [] : key)))
+  const where = seen.unread.length === 0 ? '' : ' on the nodes that gave figures'
   return verdict(
     'none',
-    seen.unread.length === 0 ? 'Nothing is slow' : 'Nothing is slow on the nodes that gave figures',
+    `Nothing is slow${where}${doubtful && `, apart from ${doubtful}, which may wait on purpose`}`,
     [
       `Of ${counted(counts.requests, 'request')} in ${windowText(seen)}, 95% were answered within ${p95},`,
       `and ${counts.errors} failed.`,
       polls.length > 0 && `Taken for long polls and left out: ${someNames(polls)}.`,
       seen.troubles[0] && `A trouble is still listed: ${seen.troubles[0].title}.`,
     ],
-    '',
+    doubtful && 'If that is no long poll, look at the code and the queries behind it.',
   )
 }
 

@@ -19,7 +19,7 @@ export const SAMPLE_MIN = 5
 /** A path that always takes this long, without computing, is taken for a long poll. */
 const LONG_POLL_MS = 10_000
 /** The paths at which common libraries hold requests open. */
-const LONG_POLL_PATH = /\/((long-?)?poll(ing)?|socket\.io|engine\.io|sockjs|signalr|cometd|message-bus)(\/|$)/i
+export const LONG_POLL_PATH = /\/((long-?)?poll(ing)?|socket\.io|engine\.io|sockjs|signalr|cometd|message-bus)(\/|$)/i
 
 /** A service's requests in the window, without its long polls, which are slow on purpose. */
 export interface Traffic {
