@@ -5,25 +5,10 @@ import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { hasStopped, isJobMode, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isMeantToEnd, isMigration } from '../start-order/condition.ts'
-import {
-  blobNameOf,
-  isEarlierVersion,
-  referencesOf,
-  withVersions,
-  type BlobKind,
-  type BlobReference,
-} from '../store/blob-versions.ts'
+import { isEarlierVersion, referencesOf, type BlobKind, type BlobReference } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { isUpToDate } from './is-up-to-date.ts'
-
-/** The spec with the newest values; the same object if it has them. */
-export function withNewestValues(view: StoreView, spec: ServiceSpec): ServiceSpec {
-  return withVersions(spec, ({ kind, id }) => {
-    const blob = view.get(kind, id)
-    return blob && view.findByName(kind, blobNameOf(blob))?.id
-  })
-}
 
 /**
  * Whether an update takes the newest values: it does if that replaces no task that would otherwise stay. Scaling and

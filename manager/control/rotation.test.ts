@@ -151,7 +151,7 @@ for (const source of ['file', 'cluster'] as const) {
     )
   })
 
-  test(`an automatic rollback keeps a rotated secret of the ${source}, or says that the old one is in use`, async () => {
+  test(`an automatic rollback keeps a rotated secret of the ${source}, or names the old value`, async () => {
     const shop = await createShop(source)
     await shop.rotate('new')
     await shop.deploy('bad', 'new', { onFailure: {} })
@@ -163,7 +163,7 @@ for (const source of ['file', 'cluster'] as const) {
   })
 }
 
-test('a named revision and an outdated file say that they bring back a replaced value, and one can keep the new', async () => {
+test('a named revision or an outdated file warns of a replaced value, and one can keep the new', async () => {
   const shop = await createShop('file')
   await shop.deploy('v2')
   await shop.rotate('new')

@@ -12,7 +12,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { withNewestValues } from '../control/blob-values.ts'
+import { withNewestValues } from '../store/blob-versions.ts'
 import { nextSpecVersion } from '../store/spec-version.ts'
 
 /**

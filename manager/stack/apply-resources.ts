@@ -9,7 +9,8 @@ import { createNetwork } from '../control/network-commands.ts'
 import { isSameContent } from '../control/same-content.ts'
 import { versionsOf, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { stackChange, withErrorPrefix } from './stack-change.ts'
+import { stackChange } from './stack-change.ts'
+import { withErrorPrefix } from '../../src/base/errors.ts'
 
 /**
  * Volume fields that a deployment cannot change, and warns about. Availability is left out: `volume update` sets it.

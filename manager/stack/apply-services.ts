@@ -5,7 +5,7 @@ import type { PortConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
-import { ShoalError } from '../../src/base/errors.ts'
+import { ShoalError, withErrorPrefix } from '../../src/base/errors.ts'
 import { versionIn, wouldRunAgain } from '../control/blob-values.ts'
 import type { PlannedServices } from '../control/check-http-routes.ts'
 import { createService, updateService } from '../control/service-commands.ts'
@@ -16,7 +16,7 @@ import { blobIdsOf, referencesOf, withVersions, type BlobReference } from '../st
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { BlobUse } from '../control/revision-content.ts'
 import { isSameContent } from '../control/same-content.ts'
-import { withErrorPrefix, stackChange } from './stack-change.ts'
+import { stackChange } from './stack-change.ts'
 import { clientSpecOf, nameOf } from '../store/stack-objects.ts'
 
 interface StackContext {

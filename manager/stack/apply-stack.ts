@@ -9,7 +9,7 @@ import {
   STACK_LABEL,
   STOPPED_LABEL,
 } from '../../src/api/swarm/stack.ts'
-import { ShoalError } from '../../src/base/errors.ts'
+import { ShoalError, withErrorPrefix } from '../../src/base/errors.ts'
 import { oldValuesIn, wouldRunAgain } from '../control/blob-values.ts'
 import { withOwnHostSettings } from '../control/host-settings.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
@@ -23,7 +23,7 @@ import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
 import { restoredVersion, withoutKeptValues } from './restored-values.ts'
 import { hasSpecOf, specIn, type BlobUse } from '../control/revision-content.ts'
 import { findTarget, type RollbackTarget } from './rollback-target.ts'
-import { withErrorPrefix, stackChange } from './stack-change.ts'
+import { stackChange } from './stack-change.ts'
 import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/

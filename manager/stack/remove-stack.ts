@@ -2,7 +2,8 @@ import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'
-import { withErrorPrefix, stackChange } from './stack-change.ts'
+import { stackChange } from './stack-change.ts'
+import { withErrorPrefix } from '../../src/base/errors.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 
 /**

@@ -83,6 +83,14 @@ export function withVersions(spec: ServiceSpec, choose: (reference: BlobReferenc
   return isSameData(container, task.container) ? spec : { ...spec, task: { ...task, container } }
 }
 
+/** The spec with the newest values; the same object if it has them. */
+export function withNewestValues(view: StoreView, spec: ServiceSpec): ServiceSpec {
+  return withVersions(spec, ({ kind, id }) => {
+    const blob = view.get(kind, id)
+    return blob && view.findByName(kind, blobNameOf(blob))?.id
+  })
+}
+
 /** Whether a service or stack uses the version or can be rolled back to it, or a task may still need it. */
 export function isBlobNeeded(view: StoreView, kind: BlobKind, id: string): boolean {
   const isUser = (task: Pick<Task, 'spec'>): boolean => blobIdsOf(task.spec, kind).includes(id)

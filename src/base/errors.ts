@@ -66,3 +66,13 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
 export function assertNever(value: never): never {
   throw new ShoalError('internal', 'unexpected-value', `unexpected value ${JSON.stringify(value)}`)
 }
+
+/** Adds the object's name to errors of `work`. */
+export function withErrorPrefix<T>(what: string, work: () => T): T {
+  try {
+    return work()
+  } catch (error) {
+    if (!(error instanceof ShoalError) || error.message.startsWith(`${what}: `)) throw error
+    throw new ShoalError(error.kind, error.code, `${what}: ${error.message}`, { cause: error })
+  }
+}

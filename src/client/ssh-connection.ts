@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
+import { once } from 'node:events'
 import { Duplex } from 'node:stream'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { memoize } from '../base/memoize.ts'
@@ -128,11 +129,21 @@ async function usesMaster(endpoint: SshEndpoint): Promise<boolean> {
   if (!/^controlpath /m.test(settings)) return false
   if (await isMasterRunning(args)) return true
   if (/^(controlpersist no|controlmaster false)$/m.test(settings)) return false
-  // With ControlPersist, the ssh that logs in becomes a client of its own master, so a separate one logs in first. It
-  // gets no pipes, because the master may keep them open.
-  const { status } = await runProgram(['ssh', ...args], { stdio: ['ignore', 'ignore', 'inherit'] })
-  if (status === SSH_FAILED) throw new Error(`exit status ${status}`)
+  // With ControlPersist, the ssh that logs in becomes a client of its own master, so a separate one logs in first.
+  await logIn(args)
   return isMasterRunning(args)
+}
+
+/** Runs an ssh that sends nothing. Its ProxyCommand, which the master keeps, survives ctrl-C too. */
+async function logIn(args: readonly string[]): Promise<void> {
+  const child = spawnSsh(args, false)
+  let stderr = ''
+  child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
+  child.stdin.destroy()
+  await once(child, 'exit')
+  // The master may keep the pipes open.
+  for (const pipe of [child.stdout, child.stderr]) pipe.destroy()
+  if (child.exitCode === SSH_FAILED || child.exitCode === null) throw new Error(stderr.trim() || 'the login failed')
 }
 
 const settingsOf = memoize((endpoint: SshEndpoint) => readSshSettings(sshArguments(endpoint)))

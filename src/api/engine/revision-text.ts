@@ -21,7 +21,8 @@ export function withRotations(message: string, { Rotations = [], IsRotation }: R
 /** "revision 3 (commit 1a2b3c4, Fix the cart)" */
 export function targetText({ Revision, Commit }: NonNullable<StackPlan['Target']>): string {
   if (Commit === undefined) return `revision ${Revision}`
-  return `revision ${Revision} (commit ${[Commit.ID.slice(0, COMMIT_DIGITS), Commit.Subject].filter(Boolean).join(', ')})`
+  const subject = Commit.Subject && `, ${Commit.Subject}`
+  return `revision ${Revision} (commit ${Commit.ID.slice(0, COMMIT_DIGITS)}${subject})`
 }
 
 /** Whether a rollback gives a secret a value that has been replaced. */

@@ -687,7 +687,7 @@ export interface StackRevision {
   readonly addressCheck?: AddressCheck
   /** who rolled back or rotated; for a deployment, see origin */
   readonly person?: string
-  /** By "SERVICE KIND NAME": the id of a secret or config, where a service uses a version that a rotation has stored. */
+  /** By "SERVICE KIND NAME": the id of a secret or config, where a service uses a rotated version. */
   readonly rotatedVersions: Readonly<Record<string, string>>
   /** those that it is the first to use, as "secret key rotated by ada" */
   readonly rotations: readonly string[]

@@ -134,7 +134,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/clients', {
     covers: 'src/cli src/client src/http src/daemon/api src/daemon/task-access manager/task-access deploy/package/cli',
-    tests: `same-as-docker:20 current-clients:65 client-habits:12 other-manager:20
+    tests: `same-as-docker:20 current-clients:65 client-habits:12 other-manager:30
       compose-projects:30 containers-on-any-node:15
       newest-clients:25 old-clients:20 sdk-dockerode:15 sdk-go:20 sdk-compose:30 windows:100`,
   }),
@@ -153,7 +153,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: `src/compose src/cli/up src/cli/stack src/cli/commands/compose src/daemon/stack-files
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
-      changed-secrets:25 published-images:50 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
+      changed-secrets:70 published-images:50 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
       sidecars:90 service-groups:70 secret-variables:110
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-as-compose:240 up-faults:330`,

@@ -1,4 +1,4 @@
-import { withNewestValues } from '../../../../manager/control/blob-values.ts'
+import { withNewestValues } from '../../../../manager/store/blob-versions.ts'
 import { findObject } from '../../../../manager/store/find-object.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { managersWithout } from '../../../../manager/store/outdated-managers.ts'
