@@ -111,8 +111,8 @@ export class SshConnection extends Duplex {
  * master handles SIGINT regardless, but asks for nothing, so it does get a session.
  */
 function spawnSsh(args: readonly string[], isClientOfMaster: boolean): ChildProcessWithoutNullStreams {
-  if (process.platform === 'win32') return spawn('ssh', args)
-  const child = spawn('/bin/sh', ['-c', 'trap "" INT; exec ssh "$@"', 'sh', ...args], { detached: isClientOfMaster })
+  if (process.platform === 'win32' || isClientOfMaster) return spawn('ssh', args, { detached: isClientOfMaster })
+  const child = spawn('/bin/sh', ['-c', 'trap "" INT; exec ssh "$@"', 'sh', ...args])
   const abortLogin = (): void => void child.kill()
   const endLogin = (): void => void process.off('SIGINT', abortLogin)
   process.once('SIGINT', abortLogin)
