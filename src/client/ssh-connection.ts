@@ -1,5 +1,4 @@
 import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
-import { once } from 'node:events'
 import { Duplex } from 'node:stream'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { memoize } from '../base/memoize.ts'
@@ -140,7 +139,7 @@ async function logIn(args: readonly string[]): Promise<void> {
   let stderr = ''
   child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
   child.stdin.destroy()
-  await once(child, 'exit')
+  await new Promise((resolve, reject) => child.once('exit', resolve).once('error', reject))
   // The master may keep the pipes open.
   for (const pipe of [child.stdout, child.stderr]) pipe.destroy()
   if (child.exitCode === SSH_FAILED || child.exitCode === null) throw new Error(stderr.trim() || 'the login failed')
