@@ -8,7 +8,7 @@ const PATIENCE_S = '4'
 const PAUSE_MS = 500
 const OK = String.raw`printf 'Content-Type: text/plain\r\n\r\nok'`
 const SCRIPTS = {
-  search: `i=0; while [ $i -lt 12000 ]; do i=$((i + 1)); done; ${OK}`,
+  search: `i=0; while [ $i -lt 6000 ]; do i=$((i + 1)); done; ${OK}`,
   pay: String.raw`printf 'Status: 500 Broken\r\n\r\n'`,
   export: `dd if=/dev/zero of=/dev/null bs=200M count=1 2>/dev/null; ${OK}`,
 }

@@ -1,3 +1,5 @@
+import { size } from './format.ts'
+
 export interface SpecChange {
   /** Such as `ContainerSpec.Image`. */
   readonly path: string
@@ -25,6 +27,20 @@ export function specChanges(before: unknown, after: unknown, path = ''): readonl
   // The API leaves out what is zero or empty.
   if (before === after || (!before && !after)) return []
   return [{ path, ...(Boolean(before) && { before: textOf(before) }), ...(Boolean(after) && { after: textOf(after) }) }]
+}
+
+/** A change for a panel that is always in view: variables are masked, and limits have their usual units. */
+export function displayed({ path, before, after }: SpecChange): SpecChange {
+  const show = (text: string): string => {
+    if (path.endsWith('.Env')) return text.replace(/=[^]*/, '=••••••••')
+    if (path.endsWith('.MemoryBytes')) return size(Number(text))
+    return path.endsWith('.NanoCPUs') ? `${Number(text) / 1e9}` : text
+  }
+  return {
+    path: path.replace(/\.NanoCPUs$/, '.CPUs').replace(/\.MemoryBytes$/, '.Memory'),
+    ...(before !== undefined && { before: show(before) }),
+    ...(after !== undefined && { after: show(after) }),
+  }
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -77,8 +77,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   }, [view, name])
   const { state } = feed
   const nowMs = feed.nowMs()
-  const isSignedOut = feed.isSignedOut || farewell !== undefined
-  const troubles = usePoll(session, isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
+  const troubles = usePoll(session, feed.isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
   const isStale = (feed.outage ?? state.stale) !== undefined
   const { overview, troubleGroups } = useMemo(() => {
     const open = troubles.value?.Troubles ?? []
@@ -89,7 +88,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   useEffect(() => {
     document.title = count > 0 ? `(${count}) Shoal` : 'Shoal'
   }, [count])
-  if (isSignedOut) return <SignedOut reason={farewell ?? 'this session has ended'} />
+  if (feed.isSignedOut) return <SignedOut reason={farewell ?? 'this session has ended'} />
   const showNotice = (text: string, isError = false): void => setNotice({ text, isError, atMs: feed.nowMs() })
   const [View, menu] = (Object.hasOwn(VIEWS, view) ? VIEWS[view] : undefined) ?? [
     () => <Missing what="such view" />,
@@ -180,12 +179,15 @@ function Sidebar({ current, onSignedOut }: SignOutProps & { readonly current: st
 }
 
 function SignOut({ onSignedOut }: SignOutProps): VNode {
-  const { session, showDialog } = useDashboard()
-  const submit = async (): Promise<void> =>
-    signOut(session).then(
+  const { session, feed, showDialog } = useDashboard()
+  const submit = async (): Promise<void> => {
+    // Otherwise the feed would reconnect, and leave a refused sign-in in the audit log.
+    feed.isSignedOut = true
+    await signOut(session).then(
       () => onSignedOut('you have signed out'),
       (error: Error) => onSignedOut(`this tab has forgotten the session, but failed to revoke it: ${error.message}`),
     )
+  }
   const dialog = (
     <Dialog title="Sign out?" action="Sign out" onSubmit={submit}>
       <p>If you came by an invitation, its link stops working too, for everyone who has it.</p>

@@ -69,7 +69,7 @@ export function Chart<T>({ label, unit, range, rows, marks = [], ...props }: Cha
     .filter(({ values }) => values.some(value => value !== null))
   const timesMs = rows.map(({ atMs }) => atMs)
   const { stepMs, steps } = LOAD_RANGES[range]
-  const toMs = Math.ceil(nowMs / stepMs) * stepMs
+  const toMs = Math.max(Math.ceil(nowMs / stepMs) * stepMs, timesMs.at(-1) ?? 0)
   const fromMs = range === '1h' ? Math.min(timesMs[0] ?? toMs, toMs - SPAN_MIN_MS) : toMs - stepMs * steps
   const drawing: Drawing = { unit, spanMs: [fromMs, toMs], timesMs, lines, marks }
   useLayoutEffect(
@@ -151,7 +151,7 @@ function optionsOf(host: HTMLElement, { unit, spanMs: [fromMs, toMs], lines }: D
       share: { range: [0, 1] },
     },
     axes: [
-      { ...axis, size: 22, space: 70, values: (_, ticks) => ticks.map(timeText), incrs: TIME_TICKS_MS },
+      { ...axis, size: 22, space: 52, values: (_, ticks) => ticks.map(timeText), incrs: TIME_TICKS_MS },
       { ...valueAxis(unit), grid },
       ...(hasShare ? [{ ...valueAxis('share'), scale: 'share', side: 1 }] : []),
     ],

@@ -58,6 +58,7 @@ export class LiveFeed {
 
   /** Browsers do not tell why a WebSocket failed, so a plain request finds out. */
   async #reconnect(): Promise<void> {
+    if (this.isSignedOut) return
     const sinceMs = this.outage?.sinceMs ?? this.nowMs()
     let reason = 'The live connection was closed; a proxy on the way must pass WebSockets'
     try {

@@ -56,11 +56,11 @@ export function TroubleLine({ title, isSevere, figure, reason, note, isOpen, chi
   )
 }
 
-/** Renders a sentence, and formats the commands in backticks or quotation marks as code. */
+/** Renders a sentence, and formats its quoted commands, and keys in backticks, as code. */
 export function Prose({ text }: { readonly text: string }): VNode {
   // Text that starts with `shoal` or `docker` is not capitalized, because that word is a command or a user name.
   const parts = (/^(shoal|docker) /.test(text) ? text : sentence(text)).split(
-    /[`"]((?:shoal|docker|journalctl) [^`"]+)[`"]/,
+    /[`"]((?:shoal|docker|journalctl) [^`"]+|(?<=`)[\w.]+(?=`))[`"]/,
   )
   return <p>{parts.map((part, at) => (at % 2 === 0 ? part : <code>{part}</code>))}</p>
 }
@@ -91,11 +91,12 @@ interface DetailsProps extends Children {
   readonly group: TroubleGroup
   /** Set on the page of the trouble's subject: the entry starts expanded, and omits actions that the page has. */
   readonly isOnOwnPage?: boolean
+  readonly isOpen?: boolean | undefined
   readonly tag?: ComponentChildren
 }
 
 /** One entry in the list of troubles. Its children are additional actions. */
-export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsProps): VNode {
+export function TroubleDetails({ group, isOnOwnPage, isOpen = isOnOwnPage, tag, children }: DetailsProps): VNode {
   const { nowMs, troubleGroups } = useDashboard()
   const { title, isSevere, figure, reason, troubles, summary } = group
   // The managers report a down node, but not the services that wait for it, so the node's trouble explains those.
@@ -112,7 +113,7 @@ export function TroubleDetails({ group, isOnOwnPage, tag, children }: DetailsPro
     </>
   )
   return (
-    <TroubleLine {...{ title, isSevere, figure, reason, note }} isOpen={isOnOwnPage}>
+    <TroubleLine {...{ title, isSevere, figure, reason, note }} isOpen={isOpen}>
       {explained.map(({ Title, Cause, Remedy }) => (
         <>
           {!Title.startsWith(title) && <h3>{Title}</h3>}
@@ -151,14 +152,14 @@ export function Notes({ notes }: { readonly notes: readonly TroubleNoteJson[] })
 }
 
 /** The troubles of one service, node or volume, for its own page. */
-export function SubjectTroubles({ id }: { readonly id: string }): VNode {
+export function SubjectTroubles({ id, isOpen }: { readonly id: string; readonly isOpen?: boolean }): VNode {
   const groups = useDashboard().troubleGroups.filter(
     ({ key, troubles }) => key === id || troubles[0]?.Subject.ID === id,
   )
   return (
     <TroubleLines
       lines={groups.map(group => (
-        <TroubleDetails key={group.key} group={group} isOnOwnPage />
+        <TroubleDetails key={group.key} group={group} isOnOwnPage isOpen={isOpen} />
       ))}
     />
   )

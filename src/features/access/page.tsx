@@ -22,6 +22,12 @@ export function AccessView(): VNode {
     setInvitation(created)
     refresh()
   }
+  const revoke = async ({ ID, Name }: Pick<TokenJson, 'ID' | 'Name'>): Promise<void> => {
+    // The audit log records what the request names, and a name tells more there than an id.
+    const isOnlyOne = value?.filter(each => each.Name === Name).length === 1
+    await request(session, 'DELETE', `/shoal/tokens/${encodeURIComponent(isOnlyOne ? Name : ID)}`)
+    refresh()
+  }
   return (
     <>
       <Heading title="Access" text="Who can use the dashboard and the API by HTTPS">
@@ -41,13 +47,13 @@ export function AccessView(): VNode {
             title="People"
             all={value.filter(({ Kind }) => Kind !== 'token')}
             emptyText="Nobody is invited or signed in."
-            onChange={refresh}
+            onRevoke={revoke}
           />
           <Credentials
             title="Tokens"
             all={value.filter(({ Kind }) => Kind === 'token')}
             emptyText={'None. "shoal token create" makes one.'}
-            onChange={refresh}
+            onRevoke={revoke}
           />
         </>
       )}
@@ -59,11 +65,10 @@ interface CredentialsProps {
   readonly title: string
   readonly all: readonly TokenJson[]
   readonly emptyText: string
-  readonly onChange: () => void
+  readonly onRevoke: (token: Pick<TokenJson, 'ID' | 'Name'>) => Promise<void>
 }
 
-function Credentials({ title, all, emptyText, onChange }: CredentialsProps): VNode {
-  const { session } = useDashboard()
+function Credentials({ title, all, emptyText, onRevoke }: CredentialsProps): VNode {
   const { rows, pager } = usePages(all.toReversed(), PAGE_ROWS)
   return (
     <Panel title={title} side={pager}>
@@ -87,7 +92,7 @@ function Credentials({ title, all, emptyText, onChange }: CredentialsProps): VNo
                 <RemoveButton
                   verb="Revoke"
                   what={`the ${Kind} of ${Name}`}
-                  onSubmit={async () => request(session, 'DELETE', `/shoal/tokens/${ID}`).then(onChange)}
+                  onSubmit={async () => onRevoke({ ID, Name })}
                 >
                   Its open pages and terminals close. The tokens and invitations that were created with it are revoked
                   too.

@@ -65,7 +65,9 @@ export function SecretsView(): VNode {
                     <RemoveButton
                       verb="Remove"
                       what={`the secret ${Name}`}
-                      onSubmit={async () => request(session, 'DELETE', `/secrets/${secret.ID}`).then(onChange)}
+                      onSubmit={async () =>
+                        request(session, 'DELETE', `/secrets/${encodeURIComponent(Name ?? '')}`).then(onChange)
+                      }
                     >
                       Its value is lost, with all earlier versions. Backups that were made with it need that value.
                     </RemoveButton>

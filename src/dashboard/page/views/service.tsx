@@ -5,7 +5,7 @@ import { shortDigests } from '../../../api/dashboard/short-digests.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { failureReason, isAtRest, isUpdating, shortFailure } from '../../model/health.ts'
 import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
-import { specChanges } from '../../model/spec-changes.ts'
+import { displayed, specChanges } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useGet, useLoad, useLogs, useHasRole } from '../dashboard.ts'
 import { LoadChart, RangeChoice } from '../load-chart.tsx'
@@ -32,7 +32,7 @@ import { Mounts, Variables } from './service-settings.tsx'
 import type { Diagnosis } from '../../../features/diagnosis/model.ts'
 import { DiagnosisCharts } from '../../../features/diagnosis/page/charts.tsx'
 import { DeploymentTable, PathTable, TaskRequests } from '../../../features/diagnosis/page/figures.tsx'
-import { isTroubled, useDiagnosis, Verdict } from '../../../features/diagnosis/page/verdict.tsx'
+import { isTroubled, namesCause, useDiagnosis, Verdict } from '../../../features/diagnosis/page/verdict.tsx'
 import { Addresses } from '../../../features/ingress/page/routes.tsx'
 
 /** Row limit of the task table. If there are more tasks, those that are not running come first. */
@@ -86,7 +86,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         <Restart service={service} />
         <Edit service={service}>Edit…</Edit>
       </Heading>
-      <SubjectTroubles id={service.id} />
+      <SubjectTroubles id={service.id} isOpen={diagnosis === undefined || !namesCause(diagnosis)} />
       <FetchError what="The diagnosis" error={error} />
       {diagnosis && error === undefined && <Verdict diagnosis={diagnosis} isExplained={summary.health.reason !== ''} />}
       <div class="columns">
@@ -200,7 +200,7 @@ function Tasks({ summary: { service, slots }, diagnosis }: TasksProps): VNode {
     [`service:${service.id}`],
   )
   const hasRequests = diagnosis?.IsRouted === true && which === 'current'
-  const columns = ['Task', 'Version', 'Node', 'CPU', 'Memory', ...(hasRequests ? ['Responses'] : []), 'State']
+  const columns = ['Task', 'Version', 'Node', 'CPU', 'Memory', ...(hasRequests ? ['95th percentile'] : []), 'State']
   const side = <Choice label="Which tasks" options={['current', 'ended']} value={which} onChange={setWhich} />
   return (
     <Panel title="Tasks" side={side}>
@@ -285,7 +285,11 @@ function Changes({ whole }: { readonly whole: Service | undefined }): VNode | nu
   if (!useHasRole('admin') || !whole?.PreviousSpec) return null
   return (
     <Panel title="Last change">
-      <Diff changes={specChanges(whole.PreviousSpec, whole.Spec).filter(({ path }) => path !== IMAGE_LABEL)} />
+      <Diff
+        changes={specChanges(whole.PreviousSpec, whole.Spec)
+          .filter(({ path }) => path !== IMAGE_LABEL)
+          .map(displayed)}
+      />
     </Panel>
   )
 }

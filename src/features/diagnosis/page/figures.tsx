@@ -85,8 +85,8 @@ export function TaskRequests({ diagnosis, taskId }: { readonly diagnosis: Diagno
   const figures = diagnosis.Tasks.find(({ ID }) => ID === taskId)?.Figures
   if (!figures?.Requests) return <td>–</td>
   return (
-    <td class="wrap">
-      {figures.P95Ms === undefined ? counted(figures.Requests, 'request') : `95 % within ${latency(figures.P95Ms)}`}
+    <td>
+      {figures.P95Ms === undefined ? counted(figures.Requests, 'request') : latency(figures.P95Ms)}
       <Failures service={diagnosis.Service.Name} figures={figures} />
     </td>
   )
@@ -126,7 +126,7 @@ export function PathTable({ diagnosis: { Service, Paths } }: { readonly diagnosi
   if (Paths.length === 0) return null
   return (
     <Panel title="Paths" side="in the last hour, most time first">
-      <Table isStacked label="Paths" columns={['Path', 'Median', '95th percentile', 'Requests']}>
+      <Table isStacked label="Paths" columns={['Path', 'Median', '95th percentile', 'Count']}>
         {Paths.slice(0, PATHS_MAX).map(({ Path, Figures }) => (
           <tr key={Path}>
             <th scope="row" class="wrap">
@@ -135,7 +135,7 @@ export function PathTable({ diagnosis: { Service, Paths } }: { readonly diagnosi
             <td>{optional(Figures.MedianMs, latency) ?? '–'}</td>
             <td>{optional(Figures.P95Ms, latency) ?? '–'}</td>
             <td>
-              {Figures.Requests.toLocaleString('en')}
+              {counted(Figures.Requests, 'request')}
               <Failures service={Service.Name} figures={Figures} />
             </td>
           </tr>

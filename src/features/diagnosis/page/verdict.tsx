@@ -18,6 +18,11 @@ export function isTroubled({ Verdict: { Cause }, Recent: { Figures } }: Diagnosi
   return Cause !== 'none'
 }
 
+/** Whether the verdict says more than the service's troubles do. */
+export function namesCause({ Verdict: { Cause } }: Diagnosis): boolean {
+  return !['down', 'trouble', 'none', 'unknown'].includes(Cause)
+}
+
 interface VerdictProps {
   readonly diagnosis: Diagnosis
   /** The page already says what is wrong with the service. */
@@ -27,9 +32,7 @@ interface VerdictProps {
 /** The cause of a service's slowness, and its remedy. */
 export function Verdict({ diagnosis, isExplained }: VerdictProps): VNode | null {
   const { Cause, Title, Evidence, Remedy } = diagnosis.Verdict
-  const addsNothing = isExplained
-    ? ['down', 'trouble', 'none', 'unknown'].includes(Cause)
-    : Cause === 'unknown' && !diagnosis.IsRouted
+  const addsNothing = isExplained ? !namesCause(diagnosis) : Cause === 'unknown' && !diagnosis.IsRouted
   if (addsNothing && diagnosis.UnreadNodes.length === 0) return null
   return (
     <section class={isTroubled(diagnosis) ? 'verdict troubled' : 'verdict'} aria-label="Diagnosis">

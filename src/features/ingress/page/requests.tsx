@@ -75,7 +75,7 @@ function RequestRow({ entry, hasClient }: { readonly entry: AccessLogEntry; read
         <small>{Reason}</small>
       </td>
       <td>{latency(DurationMs)}</td>
-      <td class="dim">{Task || '–'}</td>
+      <td class="dim">{Task.replace(/\.\w{25}$/, '') || '–'}</td>
       <td class="dim">{dayAndTime(Date.parse(Time))}</td>
       {hasClient && <td class="dim">{Client}</td>}
     </tr>

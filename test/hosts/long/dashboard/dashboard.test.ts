@@ -84,7 +84,7 @@ test('an update is paused, resumed, watched to its end and rolled back', async (
   await visitor.sees(/shop_web update paused\s+\d of 4 replaced/)
   await visitor.press('Resume')
   await find('shop_web')
-  await visitor.sees(/\+ Env: VERSION=2[^]*Last one\s+[\d:]+, completed/)
+  await visitor.sees(/\+ Env: VERSION=•[^]*Last one\s+[\d:]+, completed/)
   await visitor.press('Roll back…')
   await confirm(/Roll back shop_web\?/, 'Roll back')
   await visitor.sees(/4 of 4 tasks running[^]*rolled back/)

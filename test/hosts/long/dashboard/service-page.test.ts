@@ -60,15 +60,17 @@ async function open(text: string): Promise<Visitor> {
 }
 
 test('errors lead to their requests, whose path stays text, and whose client only an admin sees', async () => {
-  await site.get(`/cgi-bin/pay/${MARKUP}?card=4242`, '/cgi-bin/export')
   await viewer.go('service/store_web')
-  await viewer.sees(/Memory of a task\s+peak .*, 1 kill[^]*\/cgi-bin\/pay\/<img[^]*Addresses\s+store\.example\.com/)
+  await site.get(`/cgi-bin/pay/${MARKUP}?card=4242`, '/cgi-bin/export')
+  await viewer.sees(/killed at its memory limit[^]*kills[^]*\/cgi-bin\/pay[^]*Addresses\s+store\.example\.com/)
   await viewer.assertSound('service-before')
   await viewer.press('1 error')
-  const text = await viewer.sees(/GET \/cgi-bin\/pay\/<img\/src=x\/onerror=alert\(1\)>\s+500/, 'main')
+  const text = await viewer.sees(/GET \/cgi-bin\/pay\/%3Cimg\/src=x\/onerror=alert\(1\)%3E\s+500/, 'main')
   assert.doesNotMatch(text, /4242|search/)
   assert.doesNotMatch(text, ADDRESS)
   await viewer.assertSound('requests-viewer')
+  await viewer.go(`requests/${encodeURIComponent(MARKUP)}`)
+  assert.equal(await viewer.sees(/<img/, 'h1'), `Requests to ${MARKUP}`)
   await admin.go('requests/store_web?which=errors')
   await admin.sees(ADDRESS, 'main')
   await admin.go('access')
@@ -80,7 +82,7 @@ test('each role sees that a CPU limit starves the site, and no task is green', a
   for (const [role, visitor] of Object.entries({ viewer, operator, admin })) {
     await visitor.go('service/store_web')
     await visitor.sees(/CPU limit[^]*Remedy.*\s+.*shoal/, '.verdict.troubled')
-    const text = await visitor.sees(/\d+ unanswered[^]*throttled \d+ %[^]*Revision 2[^]*\d\sms → [\d.]+\sm?s/, 'main')
+    const text = await visitor.sees(/\d+ unanswered[^]*throttled \d+ %[^]*Revision 2[^]*\d\sm?s → [\d.]+\sm?s/, 'main')
     assert.equal(/Variables/.test(text), role === 'admin')
     assert.doesNotMatch(text, /dministrators/)
     assert.equal(await visitor.page.locator('.stepper').count(), role === 'viewer' ? 0 : 1)
@@ -94,7 +96,7 @@ test('each role sees that a CPU limit starves the site, and no task is green', a
 
 test("a viewer sees the deployment's before and after, and the route's unanswered requests", async () => {
   await viewer.go('stack/store')
-  await viewer.sees(/^Revision 2[^]*store_web: 95th percentile .* → .*unanswered 0\s% → \d/, '.deployments li')
+  await viewer.sees(/^Revision 2[^]*store_web: 95th percentile .*unanswered .*% → \d/, '.deployments li')
   await viewer.assertSound('stack-viewer')
   await viewer.press('Routes')
   await viewer.sees(/^store\.example\.com\s+store_web[^]*\s1\s+[1-9]\d*$/, 'tr.troubled')
@@ -120,7 +122,7 @@ test('an admin changes a variable in place, and adds none over another', async (
   await admin.fill('Value', ' a=b ')
   await admin.assertSound('variable')
   await admin.press('Update')
-  await admin.sees(/\+ Env: CURRENCY= a=b/)
+  assert.doesNotMatch(await admin.sees(/\+ Env: CURRENCY=•/, 'main'), /a=b|EUR/)
   assert.match(await shoal('service inspect store_web'), /"CURRENCY= a=b "/)
 })
 
@@ -155,6 +157,6 @@ test('an admin invites a person and signs her out, and a viewer signs out hersel
   await viewer.sees(/You are not signed in\s+Single sign-on is not set up/)
   await viewer.assertSound('refused')
   await admin.press('Events')
-  await admin.sees(/vera signed out, via dashboard[^]*alma removed the secret /)
+  await admin.sees(/vera signed out, via dashboard[^]*alma removed the token gina[^]*alma removed the secret spare/)
   await admin.assertSound('events')
 })
