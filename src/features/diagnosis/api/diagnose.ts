@@ -58,7 +58,8 @@ export async function diagnose(
   const asked = nodes.filter(
     ({ id, status }) => involved.has(id) || (nodes.length <= FEW_NODES && status?.state === 'ready'),
   )
-  const query = { serviceId: service.id, databaseIds: [...databases.keys()], range }
+  const ageMs = Math.max(0, deps.clock.nowMs() - (service.meta?.createdAtMs ?? 0))
+  const query = { serviceId: service.id, databaseIds: [...databases.keys()], range, ageMs }
   const figures = await askNodes(asked, query, deps, signal)
   for (const id of figures.unread.keys()) if (!involved.has(id)) figures.unread.delete(id)
   const nowMs = deps.clock.nowMs()

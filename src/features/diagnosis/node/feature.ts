@@ -7,7 +7,7 @@ import type { FiguresQuery } from './read-figures.ts'
 import { FigureRecorder } from './record-figures.ts'
 
 export const FIGURES_PATH = '/shoal/diagnosis/figures'
-const QUERY_SHAPE = object({ serviceId: 'string', databaseIds: STRINGS, range: 'string' })
+const QUERY_SHAPE = object({ serviceId: 'string', databaseIds: STRINGS, range: 'string', ageMs: 'number' })
 
 /** Keeps the figures of services, and gives them to managers. Like the load, they need no "swarm-task-access". */
 export const DIAGNOSIS_NODE: NodeFeature = {

@@ -33,7 +33,7 @@ function sums(task: string, requests: number, ms: number, paths: readonly string
 }
 
 function read(folder: string, nowMs: number, range: DiagnosisRange = '1h', serviceId = 'web'): Promise<NodeFigures> {
-  return readFigures(folder, { serviceId, databaseIds: [], range }, nowMs)
+  return readFigures(folder, { serviceId, databaseIds: [], range, ageMs: Infinity }, nowMs)
 }
 
 test('each request counts once at every age, across restarts, and is gone after 14 days', async t => {

@@ -87,10 +87,11 @@ export class KeptFigures {
     const fromMs = Math.max(span.fromMs, oldestMs(tier, nowMs))
     if (fromMs >= endMs) return
     await using ring = await StepRing.open(join(this.#folder, tier.file), tier.steps)
-    for (let atMs = fromMs - (fromMs % stepMs); atMs < endMs; atMs += stepMs) {
-      const entries = await ring.read(atMs / stepMs, keys)
+    for await (const [step, entries] of ring.read(Math.floor(fromMs / stepMs), Math.ceil(endMs / stepMs) - 1, keys)) {
+      const atMs = step * stepMs
       if (entries !== undefined) yield [atMs, entries]
-      else if (finer !== undefined) yield* this.read(finer, { fromMs: atMs, untilMs: atMs + stepMs, nowMs }, keys)
+      else if (finer !== undefined)
+        yield* this.read(finer, { fromMs: Math.max(fromMs, atMs), untilMs: atMs + stepMs, nowMs }, keys)
     }
   }
 

@@ -14,6 +14,8 @@ export interface FiguresQuery {
   /** Services of which only the recent steps are wanted. */
   readonly databaseIds: readonly string[]
   readonly range: DiagnosisRange
+  /** How long the service has existed. Older steps are not read. */
+  readonly ageMs: number
 }
 
 /** Lists are indexed by age, so that the nodes' clocks need not agree. JSON has null for a gap. */
@@ -39,7 +41,9 @@ export async function readFigures(folder: string, query: FiguresQuery, nowMs: nu
   const { serviceId, range } = query
   const kept = new KeptFigures(folder)
   async function* stepsOf(tier: Tier): AsyncIterable<readonly [number, ServiceSums]> {
-    for await (const [atMs, entries] of kept.read(tier, { fromMs: 0, nowMs }, [serviceId]))
+    for await (const [atMs, entries] of kept.read(tier, { fromMs: nowMs - query.ageMs - HOUR.stepMs, nowMs }, [
+      serviceId,
+    ]))
       if (entries.length > 0) yield [atMs, sumsIn(entries, serviceId)]
   }
   const addPoint = (points: Total[], of: DiagnosisRange, atMs: number, { tasks }: ServiceSums): void => {

@@ -6,7 +6,9 @@ import { dirname } from 'node:path'
 export const SLOT_BYTES = 524_288
 /** The step's number and the length of its lines, four bytes each. */
 const HEAD_BYTES = 8
-const PAGE_BYTES = 4_096
+/** The starts of this many slots are read at once, since on a busy host each read waits for a thread. */
+const BATCH_STEPS = 30
+const START_BYTES = 16_384
 
 export type Entry = readonly [key: string, value: unknown]
 
@@ -17,7 +19,6 @@ export type Entry = readonly [key: string, value: unknown]
 export class StepRing implements AsyncDisposable {
   readonly #file: FileHandle | undefined
   readonly #steps: number
-  #buffer = Buffer.allocUnsafe(PAGE_BYTES)
 
   private constructor(file: FileHandle | undefined, steps: number) {
     this.#file = file
@@ -40,7 +41,7 @@ export class StepRing implements AsyncDisposable {
 
   /** Adds lines from lineOf() to a step, unless they do not fit. Does not fsync: a crash leaves only a gap. */
   async append(step: number, lines: Buffer): Promise<void> {
-    const length = (await this.#readHead(step)) ?? 0
+    const length = (await this.#readInto(Buffer.alloc(HEAD_BYTES), step)) ?? 0
     if (HEAD_BYTES + length + lines.length > SLOT_BYTES) return
     const head = Buffer.alloc(HEAD_BYTES)
     head.writeUInt32LE(step)
@@ -49,30 +50,44 @@ export class StepRing implements AsyncDisposable {
     await this.#file?.write(head, 0, HEAD_BYTES, this.#offsetOf(step))
   }
 
-  /** The entries of a step with one of the keys, or all; undefined if the ring lacks the step. */
-  async read(step: number, keys?: readonly string[]): Promise<readonly Entry[] | undefined> {
-    const length = await this.#readHead(step)
-    if (length === undefined) return undefined
-    const end = HEAD_BYTES + length
-    if (end > this.#buffer.length) this.#buffer = Buffer.allocUnsafe(SLOT_BYTES)
-    if (end > PAGE_BYTES) await this.#file?.read(this.#buffer, 0, end, this.#offsetOf(step))
-    const lines = this.#buffer.subarray(HEAD_BYTES, end)
-    return (keys?.map(key => `${key} `) ?? ['']).flatMap(key => [...entriesIn(lines, `\n${step} ${key}`)])
+  /** Yields the steps from `first` to `last`, with the entries of these keys or all; undefined for a missing step. */
+  async *read(
+    first: number,
+    last: number,
+    keys?: readonly string[],
+  ): AsyncIterable<readonly [step: number, entries: readonly Entry[] | undefined]> {
+    const starts = Array.from({ length: Math.min(BATCH_STEPS, last - first + 1) }, () =>
+      Buffer.allocUnsafe(START_BYTES),
+    )
+    let whole: Buffer | undefined
+    for (let base = first; base <= last; base += BATCH_STEPS) {
+      const batch = starts.slice(0, last - base + 1)
+      const lengths = await Promise.all(batch.map((start, at) => this.#readInto(start, base + at)))
+      for (const [at, start] of batch.entries()) {
+        const step = base + at
+        const length = lengths[at]
+        const end = HEAD_BYTES + (length ?? 0)
+        const slot = (end <= START_BYTES ? start : (whole ??= Buffer.allocUnsafe(SLOT_BYTES))).subarray(0, end)
+        if (end > START_BYTES) await this.#readInto(slot, step)
+        const prefixes = keys?.map(key => `\n${step} ${key} `) ?? [`\n${step} `]
+        yield [step, length === undefined ? undefined : prefixes.flatMap(prefix => [...entriesIn(slot, prefix)])]
+      }
+    }
   }
 
   async has(step: number): Promise<boolean> {
-    return (await this.#readHead(step)) !== undefined
+    return (await this.#readInto(Buffer.alloc(HEAD_BYTES), step)) !== undefined
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#file?.close()
   }
 
-  /** Reads the first page of a step's slot. @returns the length of its lines */
-  async #readHead(step: number): Promise<number | undefined> {
-    const read = await this.#file?.read(this.#buffer, 0, PAGE_BYTES, this.#offsetOf(step))
-    if (read === undefined || read.bytesRead < HEAD_BYTES || this.#buffer.readUInt32LE(0) !== step) return undefined
-    return Math.min(this.#buffer.readUInt32LE(4), SLOT_BYTES - HEAD_BYTES)
+  /** Fills the buffer from the start of a step's slot. @returns the length of its lines; undefined if it is missing */
+  async #readInto(buffer: Buffer, step: number): Promise<number | undefined> {
+    const read = await this.#file?.read(buffer, 0, buffer.length, this.#offsetOf(step))
+    if (read === undefined || read.bytesRead < HEAD_BYTES || buffer.readUInt32LE(0) !== step) return undefined
+    return Math.min(buffer.readUInt32LE(4), SLOT_BYTES - HEAD_BYTES)
   }
 
   #offsetOf(step: number): number {
