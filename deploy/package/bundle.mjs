@@ -72,12 +72,24 @@ async function bundleProgram(program) {
         `import{loadPart as ${LOAD_PART}}from'./load-part.js';` +
         "import{createRequire as shoalRequire}from'node:module';const require=shoalRequire(import.meta.url);",
     },
-    plugins: [...COMMON.plugins, { name: 'places', setup: keepPlaces(dirname(join(root, 'bundle', program))) }],
+    plugins: [
+      ...COMMON.plugins,
+      { name: 'places', setup: keepPlaces(dirname(join(root, 'bundle', program))) },
+      { name: 'http', setup: requireHttp },
+    ],
   })
   cpSync(join(import.meta.dirname, 'load-part.mjs'), join(root, 'bundle', dirname(program), 'load-part.js'))
   for (const [file, { imports }] of Object.entries(metafile.outputs)) useLoadPart(join(root, file), imports)
   for (const file of Object.keys(metafile.outputs)) (file.endsWith('.map') ? keepLines : keepAscii)(join(root, file))
   return Object.keys(metafile.inputs)
+}
+
+/** An import of node:http reads all its exports, and `WebSocket` among them loads Node's HTTP client: over 1 MiB. */
+function requireHttp(context) {
+  context.onResolve({ filter: /^(node:)?http$/ }, ({ kind }) =>
+    kind === 'import-statement' ? { path: 'http', namespace: 'required' } : undefined,
+  )
+  context.onLoad({ filter: /./, namespace: 'required' }, () => ({ contents: "module.exports = require('node:http')" }))
 }
 
 /** Lets load-part.mjs import the parts that a file loads on demand. */

@@ -244,7 +244,7 @@ test('in a bad night the first screen says what is down and why, and shows the n
   const lines = [
     /^4 services and 1 node are down/,
     /office_billing is down 0\/1\s+Exited with status 0, and was not restarted/,
-    /office_mailer is down 0\/1\s+Keeps crashing: exited with status 3 \(update to 2\.1 paused\)/,
+    /office_mailer is down 0\/1\s+Restarted \d+ times: exited with status 3 \(update to 2\.1 paused\)/,
     /office_reports is down 0\/1\s+Its task is still starting after .* \(update to 1\.9\)/,
     /office_wiki is down 0\/1\s+Its node h5 is down/,
     /Node h5 is down[^]*Volume office_orders failed over and lost its latest writes/,
