@@ -10,7 +10,7 @@ import { Find } from '../find.tsx'
 import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import { Gauge, Heading, More, Panel, FetchError } from '../components.tsx'
 import { Notes, TroubleDetails, TroubleLines, Prose } from '../trouble-list.tsx'
-import { NodeMap } from './node-map.tsx'
+import { BUSY_SHARE, NodeMap } from './node-map.tsx'
 import { Rollout } from './rollout.tsx'
 
 const ROLLOUTS_MAX = 6
@@ -26,9 +26,13 @@ export function ClusterView(): VNode {
   const updates = services.filter(({ service }) => isUpdating(service) && !listed.has(service.id))
   const isUnknown = isStale || troubles.error !== undefined
   const notes = troubles.value?.Notes ?? []
+  const busyNodes = [...overview.nodes.values()].filter(
+    ({ node }) => node.state === 'ready' && (state.latest.get(`node:${node.id}`)?.[1] ?? 0) > BUSY_SHARE * node.cpus,
+  )
+  const starved = new Set([...busyNodes.map(({ node }) => node.name), ...notes.map(({ Subject }) => Subject.Name)])
   const allClearTitle =
-    notes.length > 0
-      ? `Short of CPU: ${someNames(notes.map(({ Subject }) => Subject.Name))}`
+    starved.size > 0
+      ? `Short of CPU: ${someNames([...starved])}`
       : troubles.value?.Incomplete
         ? 'No troubles found so far'
         : 'Nothing needs attention'

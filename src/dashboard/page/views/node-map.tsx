@@ -15,7 +15,7 @@ const DOTTED_MAX = 150
 const TASKS_SHOWN_MAX = 40
 const UNHEALTHY_SHOWN_MAX = 40
 /** From this share of a node's CPUs or memory, its bar is amber. */
-const BUSY_SHARE = 0.9
+export const BUSY_SHARE = 0.9
 const SHADES = ['reserved', 'memory', 'CPU'] as const
 
 const toneOf = (used: number): string => (used >= BUSY_SHARE ? 'warning' : '')
