@@ -194,7 +194,7 @@ function PlanTables({ plan }: { readonly plan: RestorePlanJson }): VNode {
         <Table label="Volumes" columns={['Volume', 'Step', 'Data', 'Node', 'Newer data']} isStacked>
           {plan.Volumes.map(({ Name, Step, Data, Node, Newer, Reason }) => (
             <tr>
-              <td>{Name}</td>
+              <th scope="row">{Name}</th>
               <td>{Step}</td>
               <td>{[Data && textOf(Data), Reason].filter(Boolean).join('; ')}</td>
               <td>{Node}</td>
@@ -206,7 +206,7 @@ function PlanTables({ plan }: { readonly plan: RestorePlanJson }): VNode {
       <Table label="Services" columns={['Service', 'Step', 'Image', 'Nodes', 'Notes']} isStacked>
         {plan.Services.map(({ Name, Step, ImageSource, Nodes, Unplaced, Notes }) => (
           <tr>
-            <td>{Name}</td>
+            <th scope="row">{Name}</th>
             <td>{Step}</td>
             <td>{IMAGE_SOURCE_TEXTS[ImageSource]}</td>
             <td>{Nodes.join(', ')}</td>

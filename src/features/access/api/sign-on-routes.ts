@@ -28,7 +28,7 @@ const COOKIE_SECONDS = 600
 /** Lifetime of the sign-in link. Short, because the page redeems it at once and it may stay in the browser history. */
 const SIGN_IN_LINK_LIFETIME_MS = 60_000
 /** Lifetime of a session that could not be stored. Short, because nobody can list it, or revoke it alone. */
-const UNRECORDED_SESSION_MS = 15 * 60_000
+const UNRECORDED_SESSION_MINUTES = 15
 const RECORD_TIMEOUT_MS = 10_000
 const RECORD_POLL_MS = 50
 
@@ -86,7 +86,7 @@ async function handleCallback(deps: OidcDeps, request: ApiRequest): Promise<Repl
   })
   const validity = (await recordSession(deps, session, request.signal))
     ? { untilMs: session.expiresAtMs, ids: [session.id, settings.id] }
-    : { untilMs: Math.min(session.expiresAtMs, nowMs + UNRECORDED_SESSION_MS), ids: [settings.id] }
+    : { untilMs: Math.min(session.expiresAtMs, nowMs + UNRECORDED_SESSION_MINUTES * 60_000), ids: [settings.id] }
   const grant = { ...person, ...validity, linkUntilMs: nowMs + SIGN_IN_LINK_LIFETIME_MS }
   return redirectWithCookie(`/#${signGrant(state.key, 'link', grant)}`, '')
 }
