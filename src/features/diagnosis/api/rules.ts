@@ -427,7 +427,7 @@ function unreadText({ unread }: Observations): string {
 }
 
 function lostText(seen: Observations, ms: number): string {
-  return `for ${millisecondsText(ms)} in all during ${windowText(seen)}`
+  return `for ${millisecondsText(ms)} in ${windowText(seen)}, summed over tasks and CPUs`
 }
 
 function windowText({ windowMs }: Observations): string {
