@@ -14,7 +14,7 @@ import type {
   Volume,
   VolumeCreateOptions,
 } from '../../src/api/engine/engine-json.ts'
-import type { KillFacts } from '../../src/api/swarm/memory-kill.ts'
+import type { KillFacts } from './container/record/container-record.ts'
 import type { AttachOptions, ExecConfig, LogOptions, WaitCondition } from '../../src/api/engine/engine-calls.ts'
 import type { BuildCacheRecord, BuildMessage, BuildRequest } from '../../src/api/engine/build-request.ts'
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'

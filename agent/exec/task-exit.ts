@@ -1,4 +1,4 @@
-import { killError, type KillFacts } from '../../src/api/swarm/memory-kill.ts'
+import { killError, type KillFacts } from '../../src/api/swarm/trouble/memory-kill.ts'
 import { nonZeroExit } from '../../src/api/swarm/status-messages.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 

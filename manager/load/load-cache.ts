@@ -1,5 +1,5 @@
 import type { NodeLoad, ReadLoadRequest, ReadLoadResponse, RecentLoad } from '../../src/api/generated/load.ts'
-import { isSumKey, RECENT_KEY_PREFIX, selectLoad } from '../../src/api/swarm/select-load.ts'
+import { isSumKey, RECENT_KEY_PREFIX, selectLoad } from '../../src/api/swarm/load/select-load.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 

@@ -1,7 +1,7 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import type { MemoryKill, NodeReport, TroubleNote } from '../../src/api/generated/troubles.ts'
-import { killCauseIn, killReason, killRemedy, largestUserSentence } from '../../src/api/swarm/memory-kill.ts'
+import { killCauseIn, killReason, killRemedy, largestUserSentence } from '../../src/api/swarm/trouble/memory-kill.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { KILLS_KEPT_MS, REPEATED_KILLS } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'

@@ -1,6 +1,6 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { killCauseIn, killReasonIn, killRemedy } from '../../src/api/swarm/memory-kill.ts'
+import { killCauseIn, killReasonIn, killRemedy } from '../../src/api/swarm/trouble/memory-kill.ts'
 import { exitIn } from '../../src/api/swarm/status-messages.ts'
 import { isOutOfMemory, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'

@@ -6,7 +6,6 @@ import type {
   FilesystemChange,
   HostConfig,
 } from '../../../src/api/engine/engine-json.ts'
-import type { KillFacts } from '../../../src/api/swarm/memory-kill.ts'
 import { abortable } from '../../../src/base/async/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -31,7 +30,7 @@ import { inspectContainer } from './record/container-json.ts'
 import { checkResources } from './create/check-resources.ts'
 import { updatedHostConfig } from './create/container-update.ts'
 import { deviceWrites } from './run/cgroup-limits.ts'
-import { isActive, isUp } from './record/container-record.ts'
+import { isActive, isUp, type KillFacts } from './record/container-record.ts'
 import type { ContainerRoots } from './run/container-roots.ts'
 import type { ContainerTable } from './record/container-table.ts'
 import { notRunning, type Lifecycle } from './run/lifecycle.ts'

@@ -7,7 +7,7 @@ import {
   RECENT_KEY_PREFIX,
   selectLoad,
   type LoadSeries,
-} from '../../api/swarm/select-load.ts'
+} from '../../api/swarm/load/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { LoadBackend } from '../../http/live/live-backend.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'

@@ -5,7 +5,7 @@ import type { CgroupUsage } from '../../../agent/engine/container/cgroup-usage.t
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import type { Kernel } from '../../../agent/kernel/kernel.ts'
 import { LOAD_RPC } from '../../api/generated/methods.ts'
-import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
+import type { NodeLoadAnswer } from '../../api/swarm/load/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { LoadBackend } from '../../http/live/live-backend.ts'

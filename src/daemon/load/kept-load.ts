@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { LOAD_RANGES, type KeptRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoad } from '../../api/generated/load.ts'
-import type { LoadSeries } from '../../api/swarm/select-load.ts'
+import type { LoadSeries } from '../../api/swarm/load/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'

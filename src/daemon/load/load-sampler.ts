@@ -2,8 +2,13 @@ import type { CgroupUsage, ContainerUsage } from '../../../agent/engine/containe
 import type { ContainerKill } from '../../../agent/engine/container/run/memory-kills.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoad, TaskLoad } from '../../api/generated/load.ts'
-import type { HostResources, ResourceStep, ResourceSteps, TaskResources } from '../../api/swarm/resource-step.ts'
-import { LOAD_INTERVAL_MS, LOAD_SAMPLES, type LoadSeries, type NodeLoadAnswer } from '../../api/swarm/select-load.ts'
+import type { HostResources, ResourceStep, ResourceSteps, TaskResources } from '../../api/swarm/load/resource-step.ts'
+import {
+  LOAD_INTERVAL_MS,
+  LOAD_SAMPLES,
+  type LoadSeries,
+  type NodeLoadAnswer,
+} from '../../api/swarm/load/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { KeptLoad } from './kept-load.ts'

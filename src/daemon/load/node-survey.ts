@@ -1,5 +1,5 @@
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
-import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
+import type { NodeLoadAnswer } from '../../api/swarm/load/select-load.ts'
 import { abortable } from '../../base/async/abort.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { Limiter } from '../../base/async/limiter.ts'

@@ -1,7 +1,7 @@
 import type { ContainerKill } from '../../../agent/engine/container/run/memory-kills.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import type { MemoryKill, Shortages } from '../../api/generated/troubles.ts'
-import type { ResourceStep, ResourceSteps, TaskResources } from '../../api/swarm/resource-step.ts'
+import type { ResourceStep, ResourceSteps, TaskResources } from '../../api/swarm/load/resource-step.ts'
 import { KILLS_KEPT_MS, REPEATED_KILLS, SHORTAGES_MAX } from '../../api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../base/clock.ts'
 import { SERVICE_ID_LABEL, TASK_ID_LABEL, usersOf } from './step-meter.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { ContainerUsage } from '../../../agent/engine/container/cgroup-usage.ts'
 import type { ContainerKill } from '../../../agent/engine/container/run/memory-kills.ts'
-import type { ResourceStep } from '../../api/swarm/resource-step.ts'
+import type { ResourceStep } from '../../api/swarm/load/resource-step.ts'
 import { ShortageWatch } from './shortage-watch.ts'
 import { SERVICE_ID_LABEL, StepMeter, TASK_ID_LABEL } from './step-meter.ts'
 

@@ -1,6 +1,6 @@
 import type { ContainerUsage } from '../../../agent/engine/container/cgroup-usage.ts'
 import type { ContainerKill } from '../../../agent/engine/container/run/memory-kills.ts'
-import type { ResourceUser, TaskResources } from '../../api/swarm/resource-step.ts'
+import type { ResourceUser, TaskResources } from '../../api/swarm/load/resource-step.ts'
 import { groupBy } from '../../base/group-by.ts'
 
 export const TASK_ID_LABEL = 'com.docker.swarm.task.id'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../api/codec/codec.ts'
-import { largestUserSentence } from '../../api/swarm/memory-kill.ts'
+import { largestUserSentence } from '../../api/swarm/trouble/memory-kill.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { deployerTroubles } from './deployer-troubles.ts'
 

@@ -1,6 +1,6 @@
 import type { ListTroublesResponse, Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
 import type { Service } from '../../api/generated/objects.ts'
-import { withoutLargestUser } from '../../api/swarm/memory-kill.ts'
+import { withoutLargestUser } from '../../api/swarm/trouble/memory-kill.ts'
 import { isInScope, type StackScope } from '../../api/swarm/stack-scope.ts'
 import { stackOf } from '../../api/swarm/stack.ts'
 import { newTrouble } from '../../api/swarm/trouble/new-trouble.ts'

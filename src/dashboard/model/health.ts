@@ -1,6 +1,6 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
-import { killCauseIn, killReasonIn } from '../../api/swarm/memory-kill.ts'
+import { killCauseIn, killReasonIn } from '../../api/swarm/trouble/memory-kill.ts'
 import type { Task } from './cluster-state.ts'
 import type { Slot } from './overview.ts'
 import { duration, firstSentence, sentence, size, tagOf } from './format.ts'

@@ -1,5 +1,5 @@
 import { rangeFault, type LoadRange } from '../../api/dashboard/load-ranges.ts'
-import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
+import type { NodeLoadAnswer } from '../../api/swarm/load/select-load.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { LoadBackend } from '../live/live-backend.ts'
 import type { Query } from '../server/query.ts'

@@ -5,7 +5,6 @@ import type {
   HostConfig,
   MountPoint,
 } from '../../../../src/api/engine/engine-json.ts'
-import type { KillFacts } from '../../../../src/api/swarm/memory-kill.ts'
 import type { IdMapping } from '../../../kernel/id-mapping.ts'
 import type { ContainerSandbox } from '../../../network/container-networks.ts'
 
@@ -72,6 +71,12 @@ export interface ContainerMount extends MountPoint {
   readonly image?: { readonly id: string; readonly diffIds: readonly string[] }
   /** Mount options of a tmpfs. */
   readonly tmpfsOptions?: readonly string[]
+}
+
+/** Why the kernel killed a process: at the container's own limit, or because the host was full. */
+export interface KillFacts {
+  readonly cause: 'limit' | 'host' | 'unknown'
+  readonly limitBytes: number
 }
 
 export interface RunState {

@@ -1,9 +1,7 @@
-import type { MemoryKillCause } from '../../../../src/api/generated/troubles.ts'
-import type { KillFacts } from '../../../../src/api/swarm/memory-kill.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import type { KernelCgroups } from '../../../kernel/kernel.ts'
-import { isUp, type RunState } from '../record/container-record.ts'
+import { isUp, type KillFacts, type RunState } from '../record/container-record.ts'
 import type { ContainerTable } from '../record/container-table.ts'
 import type { Container } from '../record/container.ts'
 import type { ContainerRunner } from './container-runner.ts'
@@ -101,7 +99,7 @@ export class MemoryKills {
     )
   }
 
-  #cause(container: Container): MemoryKillCause {
+  #cause(container: Container): KillFacts['cause'] {
     const { cgroups, clock } = this.#options
     const wasWatched = container.limitHits !== undefined
     this.#readHits(container)

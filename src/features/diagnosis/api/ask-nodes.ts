@@ -1,6 +1,6 @@
 import type { Node } from '../../../api/generated/objects.ts'
 import { shownVersion, supports, versionNeeded } from '../../../api/swarm/capability.ts'
-import type { HostResources } from '../../../api/swarm/resource-step.ts'
+import type { HostResources } from '../../../api/swarm/load/resource-step.ts'
 import { abortable } from '../../../base/async/abort.ts'
 import { Limiter } from '../../../base/async/limiter.ts'
 import { askNode } from '../../../daemon/task-access/ask-node.ts'

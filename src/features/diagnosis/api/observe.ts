@@ -1,6 +1,6 @@
 import type { Node, Service, Task } from '../../../api/generated/objects.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
-import type { HostResources } from '../../../api/swarm/resource-step.ts'
+import type { HostResources } from '../../../api/swarm/load/resource-step.ts'
 import { REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { taskSlotText } from '../../../api/swarm/task-name.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { HostResources } from '../../../api/swarm/resource-step.ts'
+import type { HostResources } from '../../../api/swarm/load/resource-step.ts'
 import { REQUEST_STEP_MS } from '../../../api/swarm/response-times.ts'
 import { lineOf, SLOT_BYTES, StepRing, type Entry } from './step-ring.ts'
 import { addSums, NO_SUMS, type ServiceSums } from './sums.ts'

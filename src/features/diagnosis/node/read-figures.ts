@@ -1,4 +1,4 @@
-import type { HostResources } from '../../../api/swarm/resource-step.ts'
+import type { HostResources } from '../../../api/swarm/load/resource-step.ts'
 import { DIAGNOSIS_RANGES, type DiagnosisRange } from '../model.ts'
 import { DAY, FORTNIGHT, HOST_KEY, HOUR, INCOMPLETE_KEY, KeptFigures, type Tier } from './kept-figures.ts'
 import type { Entry } from './step-ring.ts'

@@ -1,5 +1,5 @@
-import { LOAD_RANGES, type KeptRange } from '../dashboard/load-ranges.ts'
-import type { KeyLoad, NodeLoad } from '../generated/load.ts'
+import { LOAD_RANGES, type KeptRange } from '../../dashboard/load-ranges.ts'
+import type { KeyLoad, NodeLoad } from '../../generated/load.ts'
 
 /** Sampling interval of every node. */
 export const LOAD_INTERVAL_MS = LOAD_RANGES['1h'].stepMs

@@ -1,7 +1,7 @@
 /** The wording of kills for memory, for a task's error, troubles and the dashboard. */
-import { binarySize } from '../../base/human-size.ts'
-import type { MemoryKill, MemoryKillCause } from '../generated/troubles.ts'
-import { OUT_OF_MEMORY } from './task-state.ts'
+import { binarySize } from '../../../base/human-size.ts'
+import type { MemoryKill, MemoryKillCause } from '../../generated/troubles.ts'
+import { OUT_OF_MEMORY } from '../task-state.ts'
 
 /** Tasks' errors are stored with these words and parsed by other versions, so they must not change. */
 const OVER_LIMIT = 'it used more than its memory limit'
