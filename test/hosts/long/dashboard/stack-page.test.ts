@@ -384,7 +384,6 @@ test('the audit log has each action with its person, and no plan', async () => {
     'alma: stack rollback shop',
     'alma: secret create mail-password',
     'alma: secret update shop_api-key',
-    'alma: service update ID',
     'alma: backup restore shop',
     'alma: alert add ops',
     'alma: alert test ops',
