@@ -58,7 +58,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/diagnosis', {
     covers: 'src/features/diagnosis src/daemon/load',
-    tests: 'healthy-traffic:150 planted-faults:300',
+    tests: 'kept-figures:40 planted-faults:300 healthy-traffic:160',
   }),
   row('long/pushed-images', {
     covers: 'src/features/pushed-images src/machine/push',

@@ -75,20 +75,3 @@ for (let round = 1; round <= ROUNDS; round++)
       })
     await Promise.all(FAULTS.map(plant))
   })
-
-test("the figures outlive a daemon's restart, and a node that does not answer is named", async () => {
-  const { shop } = faulty
-  const [first] = (await shop.why('account')).Deployments
-  assert.ok(first !== undefined && first.Figures.Requests > 0 && first.Figures.MemoryPeakBytes !== undefined)
-  await shop.lab.lab('stop', '2')
-  assert.deepEqual(
-    (await shop.why('account')).UnreadNodes.map(({ Node }) => Node),
-    ['h2'],
-  )
-  await shop.lab.start(2)
-  const isBack = async (): Promise<true> => {
-    assert.deepEqual((await shop.why('account')).Deployments[0], first)
-    return true
-  }
-  await eventually('the first deployment has its figures', NAMED_WITHIN_MS, isBack, 1000)
-})
