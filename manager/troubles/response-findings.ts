@@ -73,8 +73,8 @@ function explainErrors(name: string, failNearlyAll: boolean): Explanation {
 function explainUnanswered(name: string, failNearlyAll: boolean): Explanation {
   return {
     title: `Requests to ${name} get no answer`,
-    figure: failNearlyAll ? 'nearly all visitors wait in vain' : undefined,
-    cause: `${failNearlyAll ? 'Nearly all' : 'Many'} of its visitors get no response: it hangs or is overloaded.`,
+    figure: failNearlyAll ? 'it hangs or is overloaded' : undefined,
+    cause: `${failNearlyAll ? 'Nearly all' : 'Many'} of its visitors get no response through the HTTP ingress.`,
     remedy: `"shoal service why ${name}" looks for the cause.`,
   }
 }

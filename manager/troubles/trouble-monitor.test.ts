@@ -305,7 +305,7 @@ test('a site whose visitors get no answer is a trouble, and a few impatient visi
   assert.deepEqual(await reporting(30, 40), ['Requests to web get no answer'])
   assert.deepEqual(await reporting(20, 100), ['Requests to web get no answer'])
   assert.deepEqual(await reporting(10, 100), [])
-  assert.deepEqual(await reporting(3, 3), ['Requests to web get no answer: nearly all visitors wait in vain'])
+  assert.deepEqual(await reporting(3, 3), ['Requests to web get no answer: it hangs or is overloaded'])
 })
 
 test("a stack's rollback after a failure is listed for twelve hours, and one by a user is not", async () => {
