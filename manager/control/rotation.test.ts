@@ -196,6 +196,7 @@ test("a service's rollback keeps a rotated value, unless it undoes the rotation 
   await shop.rotate('wrong')
   await shop.update(spec => spec, { rollback: true })
   assert.deepEqual([shop.state(), shop.outdated()], ['v1 new, stored wrong', ['shop_web']])
+  assert.deepEqual([shop.newest().rotations, shop.newest().person], [['old value of secret key'], ''])
 })
 
 test('a rotation that breaks a service is rolled back by its failure action, which names the old value', async () => {

@@ -2,19 +2,26 @@
 import type { Service, StackRevision } from '../../src/api/generated/objects.ts'
 import { versionIn } from '../control/blob-values.ts'
 import { blobsOf, contentInUse, isSameRevision, keyOf, specIn, type BlobUse } from '../control/revision-content.ts'
+import { isEarlierVersion } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { stackObjects } from '../store/stack-objects.ts'
 
 interface RotatedUse extends BlobUse {
   readonly id: string
   readonly person: string
+  /** A later value has replaced it, so a service that changes to it goes back. */
+  readonly isOld: boolean
 }
 
 function rotatedUses(view: StoreView, service: Service): readonly RotatedUse[] {
   return blobsOf(view, service).flatMap(use => {
-    const person = view.get(use.kind, use.id)?.rotatedBy
-    return person === undefined ? [] : { ...use, person }
+    const blob = view.get(use.kind, use.id)
+    return blob?.rotatedBy === undefined ? [] : { ...use, person: blob.rotatedBy, isOld: isEarlierVersion(blob) }
   })
+}
+
+function describeUse({ kind, name, person, isOld }: RotatedUse): string {
+  return isOld ? `old value of ${kind} ${name}` : `${kind} ${name} rotated${person && ` by ${person}`}`
 }
 
 /** The rotated values that the service has in place of those that it had in the revision. */
@@ -35,7 +42,7 @@ export function rotationNote(
   const news = last === undefined ? [] : services.flatMap(service => rotationsSince(view, last, service))
   const note = {
     rotatedVersions: Object.fromEntries(uses.map(use => [keyOf(use), use.id])),
-    rotations: [...new Set(news.map(use => `${use.kind} ${use.name} rotated${use.person && ` by ${use.person}`}`))],
+    rotations: [...new Set(news.map(describeUse))],
   }
   if (last === undefined || news.length === 0) return note
   const withoutNews = (content: ReturnType<typeof contentInUse>): ReturnType<typeof contentInUse> => ({
@@ -45,5 +52,9 @@ export function rotationNote(
     blobVersions: {},
   })
   if (!isSameRevision(withoutNews(last), withoutNews(contentInUse(view, name)))) return note
-  return { ...note, isRotation: true, person: [...new Set(news.map(use => use.person))].join(', ') }
+  return {
+    ...note,
+    isRotation: true,
+    person: [...new Set(news.flatMap(use => (use.isOld ? [] : use.person)))].join(', '),
+  }
 }

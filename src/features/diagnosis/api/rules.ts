@@ -296,7 +296,7 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
   if (counts.requests >= REQUESTS_MIN && !isSlow) return undefined
   const trouble = seen.troubles.find(({ severity }) => severity === 'critical')
   if (trouble !== undefined) return fromTrouble(trouble)
-  const resources = seen.usage && 'No kill for memory and no heavy throttling was observed.'
+  const resources = seen.usage && 'The last two minutes had no kill for memory, and no heavy throttling.'
   if (!seen.isRouted)
     return verdict(
       'unknown',
@@ -416,7 +416,7 @@ function raiseLimit(name: string, resource: 'memory' | 'cpu', stack: string | un
 function rollBack({ name, stack }: Observations): string {
   return stack === undefined
     ? `\`shoal service rollback ${name}\` undoes it.`
-    : `\`shoal stack history ${stack}\` lists the changes, and \`shoal stack rollback ${stack}\` undoes the last.`
+    : `\`shoal service rollback ${name}\` undoes it for this service, and \`shoal stack rollback ${stack}\` for all.`
 }
 
 function unreadText({ unread }: Observations): string {
