@@ -50,7 +50,9 @@ async function expectTrouble(
   let titles: readonly string[] = []
   for (let misses = 0; misses < polls;) {
     await world.clock.sleep(POLL_MS)
-    const { leader } = world
+    // A frozen manager still takes itself for the leader beside its successor, and no client could ask it.
+    const leaders = world.hosts.filter(({ manager }) => manager.isLeader)
+    const leader = leaders.length === 1 ? leaders[0] : undefined
     const { list } = (leader && (await world.call(TROUBLES_RPC.list, {}, leader).catch(ignoreFailure))) ?? {}
     if (isOver() || world.view.findByName('secret', 'shoal.backups') === undefined) return
     if (list?.troubles.some(isShown)) return world.count(`status: a backup ${what}`)
