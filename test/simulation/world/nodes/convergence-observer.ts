@@ -1,3 +1,4 @@
+import { serviceGroups } from '../../../../manager/store/groups/service-groups.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { stackObjects } from '../../../../manager/store/stack-objects.ts'
 import { TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
@@ -198,11 +199,20 @@ function mayWait(view: StoreView, service: Service, task: Task): boolean {
     service.spec?.global !== undefined ||
     (placement?.constraints.length ?? 0) + (placement?.replicasMax ?? 0) + (container?.mounts.length ?? 0) > 0 ||
     resources?.reservations !== undefined ||
+    hasLostGroupData(view, service) ||
     /platform|plugin|GPU|encryption|other services|not allow/.test(task.status?.err ?? '') ||
     task.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true
   return isAsPromised('Converges', {
     'gets its replicas or says why not': isLimited && (task.status?.err ?? '') !== '',
   })
+}
+
+/** A service stays with its group, and that with its data. */
+function hasLostGroupData(view: StoreView, { id }: Service): boolean {
+  const names = serviceGroups(view).get(id)?.volumes ?? []
+  return view
+    .list('volume')
+    .some(volume => names.includes(nameOf(volume)) && view.get('node', volume.nodeId)?.status?.state !== 'ready')
 }
 
 function isOrdered(secret: Secret): boolean {
