@@ -111,7 +111,8 @@ export class FakeControl implements ControlBackend {
         `name conflicts with an existing object: ${kind} ${name} already exists`,
       )
     }
-    const object = { id: this.#id(), meta: this.#meta(), spec } as unknown as ControlObjects[K]
+    const blob = (kind === 'secret' || kind === 'config') && { outdatedServices: {} }
+    const object = { id: this.#id(), meta: this.#meta(), spec, ...blob } as unknown as ControlObjects[K]
     this.#objects[kind].set(object.id, object)
     this.#emit('create', kind, object)
     if (kind === 'service') this.#spread(object as ControlObjects['service'])

@@ -188,7 +188,7 @@ test('requests are in the log, without their queries, and in the figures of thei
   const entries = lines.map(line => JSON.parse(line) as Readonly<Record<string, unknown>>)
   const [first] = entries.filter(({ host }) => host === 'log.test')
   assert.deepEqual(
-    { ...first, time: '', at: 0, ms: 0, bytes: 0, route: '' },
+    { ...first, time: '', at: 0, ms: 0, bytes: 0, route: '', counts: [] },
     {
       time: '',
       client: '127.0.0.1',
@@ -205,6 +205,7 @@ test('requests are in the log, without their queries, and in the figures of thei
       end: '--',
       retries: '0',
       cause: '-',
+      counts: [],
     },
   )
   const { services } = parseStats(await proxy.control('show stat -1 3 -1'))

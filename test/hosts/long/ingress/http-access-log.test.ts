@@ -90,18 +90,25 @@ async function countedIn(visit: () => Promise<unknown>): Promise<readonly Reques
     logger: new MemoryLogger(),
   })
   const steps: RequestStep[] = []
-  counter.publish([])
   using _ = counter.subscribe(step => steps.push(step))
-  await visit()
-  const mark = `/mark${Date.now()}`
-  await get(mark, 'none.test')
-  await untilLogged(mark)
-  const loggedMs = Date.now()
-  await eventually('the end of the step', SOON_MS, async () => {
-    counter.publish([])
-    return steps.find(({ endMs }) => endMs > loggedMs)
-  })
-  return steps
+  const untilCounted = async (): Promise<void> => {
+    const mark = `/mark${Date.now()}`
+    await get(mark, 'none.test')
+    await untilLogged(mark)
+    const loggedMs = Date.now()
+    await eventually('the end of the step', SOON_MS, async () => steps.find(({ endMs }) => endMs > loggedMs))
+  }
+  const reader = setInterval(() => counter.publish([]), 200)
+  try {
+    // The step that is under way has requests of the test before.
+    await untilCounted()
+    steps.length = 0
+    await visit()
+    await untilCounted()
+    return steps
+  } finally {
+    clearInterval(reader)
+  }
 }
 
 function countsOf(steps: readonly RequestStep[], path?: string): RequestCounts {
