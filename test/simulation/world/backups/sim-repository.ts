@@ -14,6 +14,7 @@ import { Archive, expiredBy, type Snapshot } from './archive.ts'
 export const BACKUPS_RESTORE = 'BackupsRestore'
 export const MAIN_ADDRESS = '/backups'
 const CALL_MS_MAX = 4_000
+const INSTALL_MS_MAX = 2_000
 
 /** Stands for restic, with repositories that all hosts reach. A restore permits exactly the data of its backup. */
 export class SimRepository {
@@ -62,6 +63,11 @@ export class SimRepository {
           await reach(signal)
           const volumes = labels.volumeIds.flatMap(id => this.#world.view.get('volume', id) ?? []).map(volumeName)
           if (volumes.some(name => this.unsavable.has(name))) throw failure('its hook has failed')
+          // A real snapshot first waits for the node to install the volume, which is empty during a cutover.
+          const isInstalling = (name: string): boolean =>
+            disk.contentIn(dataFolder(name)) === undefined &&
+            this.#world.view.volumesNamed(name).some(({ epochAtMs = 0 }) => clock.nowMs() - epochAtMs < INSTALL_MS_MAX)
+          if (volumes.some(isInstalling)) await clock.sleep(INSTALL_MS_MAX, signal)
           const contents = new Map(volumes.map(name => [name, disk.contentIn(dataFolder(name))?.copy()]))
           const taken = { atMs: clock.nowMs(), bytes: Number([...contents.values()].some(Boolean)), hasHoles: false }
           const suffix = this.#world.dice.between(1, 1e9)
