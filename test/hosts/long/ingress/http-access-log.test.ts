@@ -123,7 +123,12 @@ test('a line has no query, is cut when it is long, and says why a request failed
   await get('/not a path')
   await get('/broken')
   await get('/dropped')
+  // Once a health check has failed, the relay makes the attempts, and the log does not count those.
+  const control = new ProxyControl({ connect: async path => connect(path) }, join(world.files, 'control.sock'))
+  const refusing = `${backendName('refusing.test', 'refusing.test/')}/s1`
+  await control.run([`disable health ${refusing}`, `set server ${refusing} health up`])
   await get('/refused', 'refusing.test')
+  await control.run([`enable health ${refusing}`])
   const { Path, Status, Service, TaskAddr, Reason } = await untilLogged('/first')
   assert.deepEqual([Path, Status, Service, TaskAddr, Reason], ['/first', 200, 'a.test', `${TASK}:8080`, ''])
   await untilLogged('/refused')
