@@ -63,14 +63,34 @@ test('cancelled long polls do not count, also when the site is idle later, and d
   assert.equal(serve(3, [lost('/', 2), lost('/poll', 20)]), '0+6 of 6')
 })
 
-test('many unanswered paths are no long polls', () => {
-  const hanging = ['/a', '/b', '/c', '/d', '/e', '/f'].map(path => lost(path, 1))
-  assert.equal(site().serve(30, [answered('/', 1), ...hanging]), '0+9 of 12')
+test('a path that hangs from its first request on counts, although the others are answered', () => {
+  assert.equal(site().serve(30, [answered('/', 9), lost('/report', 7)]), '0+21 of 48')
+})
+
+test('a path of any name is a long poll once it has held its responses, but not by timing out', () => {
+  const { serve } = site()
+  serve(1, [answered('/', 5), answered('/updates', 2, 25_000), { ...answered('/report', 2, 25_000), errors: 2 }])
+  assert.equal(serve(30, [answered('/', 5), lost('/updates', 20)]), '')
+  assert.equal(serve(30, [answered('/', 5), lost('/report', 5)]), '0+15 of 30')
+})
+
+test('an ordinary path stays one, however many slow responses follow', () => {
+  const { serve } = site()
+  serve(6, [answered('/', 1), answered('/orders', 1)])
+  const overloaded = { ...answered('/orders', 1, 25_000), requests: 4, unanswered: 3 }
+  assert.equal(serve(100, [answered('/', 1), overloaded]), '0+9 of 15')
+})
+
+test('many paths with slow responses are no long polls', () => {
+  const { serve } = site()
+  const paths = ['/a', '/b', '/c', '/d']
+  serve(1, [answered('/', 1), ...paths.map(path => answered(path, 1, 25_000))])
+  assert.equal(serve(30, [answered('/', 1), ...paths.map(path => lost(path, 1))]), '0+12 of 15')
 })
 
 test('visitors who never give up count once nothing is answered, unless the service holds requests on purpose', () => {
   const { serve } = site()
   assert.deepEqual([serve(3, [answered('/', 1)], 10), serve(3, [], 10)], ['', '0+10 of 10'])
-  serve(1, [answered('/poll', 10, 300_000)])
+  serve(1, [answered('/updates', 10, 300_000)])
   assert.equal(serve(30, [], 10), '')
 })

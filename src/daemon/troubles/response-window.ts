@@ -1,9 +1,10 @@
 import type { ResponseCount } from '../../api/generated/troubles.ts'
+import { isMostlyHeld, longPollsAmong } from '../../api/swarm/http/long-polls.ts'
 import { countTimes, REQUEST_STEP_MS, type RequestStep, type ServiceRequests } from '../../api/swarm/response-times.ts'
 import { failuresOf, hasManyFailures, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../base/clock.ts'
 import { groupBy } from '../../base/group-by.ts'
-import { LongPolls } from './long-polls.ts'
+import { PathHistories } from './path-histories.ts'
 
 /** The window is half a minute. */
 const STEPS = 3
@@ -19,7 +20,7 @@ interface Sample extends Pick<ServiceRequests, 'serviceId' | 'serviceName' | 'er
 /** Counts how the requests to this node's HTTP ingress have ended in the last half minute, without long polls. */
 export class ResponseWindow {
   readonly #clock: Clock
-  readonly #polls = new LongPolls()
+  readonly #histories = new PathHistories()
   #steps: readonly (readonly Sample[])[] = []
   #addedMs = -Infinity
   #sums: readonly ResponseCount[] = []
@@ -44,7 +45,7 @@ export class ResponseWindow {
   }
 
   add({ services }: RequestStep): void {
-    this.#polls.add(services)
+    this.#histories.add(services)
     const latest = services.map(sampleOf)
     this.#steps = [...(this.#isOutdated() ? [] : this.#steps), latest].slice(-STEPS)
     this.#addedMs = this.#clock.monotonicMs()
@@ -60,11 +61,16 @@ export class ResponseWindow {
   }
 
   #lost({ serviceId, losses }: Sample): number {
-    return losses.reduce((sum, each) => sum + (this.#polls.isPolled(serviceId, each.path) ? 0 : each.unanswered), 0)
+    if (losses.length === 0) return 0
+    const polls = longPollsAmong(this.#histories.of(serviceId))
+    return losses.reduce((sum, { path, unanswered }) => sum + (polls.includes(path) ? 0 : unanswered), 0)
   }
 
+  /** Waiting requests have no path yet, so none counts for a service that is known to hold some. */
   #hanging({ serviceId, waiting }: Sample): number {
-    return this.#polls.holdsRequests(serviceId) ? 0 : waiting
+    if (waiting === 0) return 0
+    const paths = this.#histories.of(serviceId)
+    return longPollsAmong(paths).length > 0 || paths.some(isMostlyHeld) ? 0 : waiting
   }
 
   #isOutdated(): boolean {

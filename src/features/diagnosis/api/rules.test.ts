@@ -95,6 +95,7 @@ const crashLoop = make('Trouble', { title: 'Service web keeps crashing', cause: 
 const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[] = [
   ['fast answers are good news', always({}), /^none: Nothing is slow/],
   ['a few requests are no good news', { work: age => [{ requests: Number(age < 4) }] }, /^unknown: .*too few/],
+  ['nor are pages that do not exist', always({ path: '' }), /^unknown: .*status 404/],
   ['without a route nothing is known', { ...always({ requests: 0 }), isRouted: false }, /^unknown: .*no route/],
   [
     'a service without tasks has the words of its trouble',

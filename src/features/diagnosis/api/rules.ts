@@ -1,5 +1,6 @@
 /** The rules that name one cause. docs/reference/diagnosis.md lists them in the same order. */
 import type { Trouble } from '../../../api/generated/troubles.ts'
+import { LONG_POLL_PATH } from '../../../api/swarm/http/long-polls.ts'
 import { OTHER_PATHS, percentileMs, REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
 import { counted, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../../base/human-size.ts'
@@ -10,7 +11,6 @@ import {
   BAD_SHARE,
   badRequests,
   busyMs,
-  LONG_POLL_PATH,
   medianMs,
   SAMPLE_MIN,
   SLOW_MS,
@@ -51,6 +51,7 @@ const RULES: readonly Rule[] = [
   tooFewBadRequests,
   application,
   tooFewRequests,
+  noPageFound,
 ]
 
 export function verdictOf(seen: Observations): Verdict {
@@ -313,6 +314,17 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
       unreadText(seen),
     ],
     'Use the site, and ask again in 20 seconds. If requests do not arrive, `shoal ingress check` says why.',
+  )
+}
+
+/** Fast answers to scanners, or from a site that has lost its pages, are no good news. */
+function noPageFound(seen: Observations, { counts, paths }: Traffic): Verdict | undefined {
+  if (paths.some(({ key }) => key !== OTHER_PATHS)) return undefined
+  return verdict(
+    'unknown',
+    'I cannot tell: no request was for a known page',
+    [`All ${counts.requests} requests in ${windowText(seen)} got status 404, or their paths were not counted.`],
+    `\`shoal ingress logs ${seen.name}\` lists them. Use the site, and ask again.`,
   )
 }
 

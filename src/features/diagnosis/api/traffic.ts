@@ -1,7 +1,7 @@
+import { LONG_POLL_PATH, longPollsAmong, pathHistory } from '../../../api/swarm/http/long-polls.ts'
 import {
   countTimes,
   NO_REQUESTS,
-  OTHER_PATHS,
   percentileMs,
   REQUEST_STEP_MS,
   type RequestCounts,
@@ -16,10 +16,6 @@ const BAD_MIN = 3
 export const BAD_SHARE = 0.05
 /** Fewer requests say nothing about a task or a path. */
 export const SAMPLE_MIN = 5
-/** A path that always takes this long, without computing, is taken for a long poll. */
-const LONG_POLL_MS = 10_000
-/** The paths at which common libraries hold requests open. */
-export const LONG_POLL_PATH = /\/((long-?)?poll(ing)?|socket\.io|engine\.io|sockjs|signalr|cometd|message-bus)(\/|$)/i
 
 /** A service's requests in the window, without its long polls, which are slow on purpose. */
 export interface Traffic {
@@ -99,16 +95,10 @@ export function isOften(count: number, { requests }: RequestCounts): boolean {
 
 /** An overloaded site also takes long, so time alone counts only beside other answers, in tasks that are idle. */
 function longPollsOf({ hourPaths, counts, paths, usage, databases }: Observations): ReadonlySet<string> {
-  const named = hourPaths.filter(({ key }) => LONG_POLL_PATH.test(key))
-  const long = hourPaths.filter(
-    path =>
-      path.key !== OTHER_PATHS &&
-      path.counts.errors === 0 &&
-      (percentileMs(path.counts.times, 0.5) ?? 0) >= LONG_POLL_MS,
-  )
-  const others = without(counts, totalOf(paths.filter(path => long.some(({ key }) => key === path.key))).counts)
+  const polls = longPollsAmong(hourPaths.map(path => pathHistory(path.key, path.counts)))
+  const others = without(counts, totalOf(paths.filter(({ key }) => polls.includes(key))).counts)
   const isIdle = usage !== undefined && usage.cpuMs + (usage.waitingMs ?? usage.throttledMs) < usage.observedMs / 2
   const isUnlocked = databases.every(({ lockWaitMs }) => lockWaitMs <= REQUEST_STEP_MS)
   const isPlausible = countTimes(others.times) >= SAMPLE_MIN && isIdle && isUnlocked
-  return new Set([...named, ...(isPlausible ? long : [])].map(({ key }) => key))
+  return new Set(polls.filter(path => isPlausible || LONG_POLL_PATH.test(path)))
 }
