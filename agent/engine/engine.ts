@@ -106,6 +106,8 @@ export interface Containers {
   /** Removes a link on the default bridge, named "linker/alias". */
   removeLink?(ref: string): Promise<void>
   inspect(ref: string, options?: { readonly size?: boolean }): Promise<ContainerInspectResponse>
+  /** Resolves once the `restart` calls that are in progress have ended. */
+  restartsEnded?(ref: string): Promise<void>
   /** The kill for memory that ended the container; undefined if it ended for another reason. */
   fatalKill?(ref: string): KillFacts | undefined
   list(options: ContainerListOptions): Promise<readonly ContainerSummary[]>

@@ -350,7 +350,13 @@ export class ContainerController implements Controller {
     await this.#around.clock.sleep(GRACE_MS, signal)
   }
 
+  /** `docker restart` starts the container again after its exit. It would then outlive a task that ended meanwhile. */
+  async #awaitRestarts(): Promise<void> {
+    await ignoring(['no-such-container'], this.#around.engine.containers.restartsEnded?.(this.#name))
+  }
+
   async #stop(id: string): Promise<void> {
+    await this.#awaitRestarts()
     await ignoring(
       ['already-stopped', 'no-such-container'],
       this.#around.engine.containers.stop(id, { timeoutSeconds: stopGraceSeconds(this.#task) }),
@@ -438,6 +444,7 @@ export class ContainerController implements Controller {
 
   /** Returns false while the container runs. @throws `task-exited` unless it ended with 0 */
   async #hasEnded(): Promise<boolean> {
+    await this.#awaitRestarts()
     const container = await this.#require()
     const { State: state } = container
     if (verdictOf(container) !== 'ended') return false
@@ -452,7 +459,7 @@ export function hasNeverStarted({ State }: ContainerInspectResponse): boolean {
   return NEVER_STARTED.test(State?.StartedAt ?? '')
 }
 
-async function ignoring(codes: readonly ErrorCode[], promise: Promise<void>): Promise<void> {
+async function ignoring(codes: readonly ErrorCode[], promise: Promise<void> | undefined): Promise<void> {
   try {
     await promise
   } catch (error) {

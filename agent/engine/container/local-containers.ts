@@ -185,6 +185,10 @@ export class LocalContainers implements Containers {
     return options.size === true ? { ...json, ...(await this.#sizes(container)) } : json
   }
 
+  async restartsEnded(ref: string): Promise<void> {
+    await Promise.all(this.#get(ref).userRestarts)
+  }
+
   fatalKill(ref: string): KillFacts | undefined {
     return fatalKillOf(this.#get(ref).state)
   }

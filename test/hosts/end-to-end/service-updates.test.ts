@@ -176,6 +176,19 @@ test("an unhealthy task gets no traffic, fails with Docker's message and is repl
   await hasStates('web', 'Running', 'Running')
 })
 
+test('a container that a user restarts stays its task, and serves again', async () => {
+  const before = (await tasksOf('web')).map(({ ID }) => ID)
+  const names = [await container(1, 'healthy'), await container(2, 'healthy')]
+  await lab.ok(2, 'restart', '-t', '0', names[1] ?? '')
+  assert.equal(await container(2, 'healthy'), names[1])
+  await answeredBy(...names)
+  await hasStates('web', 'Running', 'Running')
+  assert.deepEqual(
+    (await tasksOf('web')).map(({ ID }) => ID),
+    before,
+  )
+})
+
 interface Update {
   readonly State: string
   readonly Message: string

@@ -35,8 +35,8 @@ export class Container {
   /** Delay before the next automatic restart. */
   restartDelayMs = 0
   cancelRestart: (() => void) | undefined
-  /** Number of `docker restart` calls in progress. While there are any, an exit does not remove a `--rm` container. */
-  userRestarts = 0
+  /** The `docker restart` calls in progress. While there are any, an exit does not remove a `--rm` container. */
+  readonly userRestarts = new Set<Promise<void>>()
   /** Aborts at the end of the current run. */
   runAbort: AbortController | undefined
   #record: ContainerRecord

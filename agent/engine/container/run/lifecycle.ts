@@ -1,4 +1,5 @@
 import type { Clock } from '../../../../src/base/clock.ts'
+import { createDeferred } from '../../runtime/deferred.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
@@ -159,7 +160,8 @@ export class Lifecycle {
     container: Container,
     options: { readonly signal?: string; readonly timeoutSeconds?: number },
   ): Promise<void> {
-    container.userRestarts += 1
+    const restarted = createDeferred<void>()
+    container.userRestarts.add(restarted.promise)
     try {
       if (isActive(container.state)) {
         await this.#stop(container, options)
@@ -167,7 +169,8 @@ export class Lifecycle {
       }
       await this.start(container)
     } finally {
-      container.userRestarts -= 1
+      container.userRestarts.delete(restarted.promise)
+      restarted.resolve()
     }
     this.publish(container, 'restart')
   }
@@ -237,7 +240,7 @@ export class Lifecycle {
    */
   async exited(container: Container, exit: ExitStatus, options: { readonly isLeft?: boolean } = {}): Promise<void> {
     await container.lock.run(async () => {
-      const removes = container.record.hostConfig.AutoRemove === true && container.userRestarts === 0
+      const removes = container.record.hostConfig.AutoRemove === true && container.userRestarts.size === 0
       const ranMs = this.#options.clock.monotonicMs() - container.startedAtMs
       const withMachine = this.#endingWithMachine.delete(container) || this.#isGoingDown
       const delayMs =
