@@ -71,7 +71,12 @@ export async function updateService(
 }
 
 /** As `shoal secret update`. */
-export async function updateSecret(world: World, name: string, data: string, restarts = false): Promise<void> {
+export async function updateSecret(
+  world: World,
+  name: string,
+  data: string,
+  { restarts = false, isPlain = false } = {},
+): Promise<void> {
   const control = world.control()
   const { id, meta, spec } = await control.get('secret', name)
   await control.update({
@@ -79,7 +84,7 @@ export async function updateSecret(world: World, name: string, data: string, res
     id,
     version: meta?.version ?? 0,
     spec: spec && { ...spec, data: Buffer.from(data) },
-    rotation: { person: 'ada', restarts },
+    ...(!isPlain && { rotation: { person: 'ada', restarts } }),
   })
 }
 

@@ -22,7 +22,7 @@ export async function reportRotation(
   if (stack !== undefined)
     printError(
       context,
-      `The files of the stack ${stack} define this ${kind}, and its next deployment stores their value again. ` +
+      `If the files of the stack ${stack} define this ${kind}, its next deployment stores their value again. ` +
         'Change it there too, or declare it with `external: true`.',
     )
   if (answer === undefined) {

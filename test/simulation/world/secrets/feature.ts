@@ -6,6 +6,14 @@ import { updateSecret } from '../services.ts'
 import { inContainer, withExtra } from '../stack-file.ts'
 import { SecretObserver } from './secret-observer.ts'
 
+interface SecretUpdate {
+  readonly secret: string
+  readonly data: string
+  readonly restarts?: boolean
+  /** A request of Docker's clients, which is no rotation. */
+  readonly isPlain?: boolean
+}
+
 export const SECRETS: WorldFeature = {
   name: 'secrets',
   share: 0.6,
@@ -15,17 +23,20 @@ export const SECRETS: WorldFeature = {
     ...(dice.chance(0.3) && { config: true }),
   }),
   actions: [
-    action<{ readonly secret: string; readonly data: string; readonly restarts?: boolean }>({
+    action<SecretUpdate>({
       kind: 'secret update',
       weight: 1.5,
-      draw: draft => ({
-        secret: `${draft.anyStack()?.name}_secret`,
-        data: `data${draft.next()}`,
-        restarts: draft.dice.chance(0.5),
-      }),
-      tell: ({ secret, data, restarts }) =>
-        `echo ${data} | shoal secret update${restarts ? ' --restart' : ''} ${secret} -`,
-      run: (world, { secret, data, restarts }) => updateSecret(world, secret, data, restarts),
+      draw: draft => {
+        const secret = `${draft.anyStack()?.name}_secret`
+        const number = draft.next()
+        const restarts = draft.dice.chance(0.5)
+        return { secret, data: `data${number}`, restarts, isPlain: !restarts && number % 2 === 0 }
+      },
+      tell: ({ secret, data, restarts, isPlain }) =>
+        isPlain
+          ? `POST /secrets/${secret}/update with ${data}`
+          : `echo ${data} | shoal secret update${restarts ? ' --restart' : ''} ${secret} -`,
+      run: (world, { secret, data, ...how }) => updateSecret(world, secret, data, how),
     }),
     action<{ readonly kind: 'secret' | 'config' | 'network'; readonly stack: string }>({
       kind: 'secret, config or network rm',

@@ -1,6 +1,9 @@
-import { blobIdsOf, blobNameOf } from '../../../../manager/store/blob-versions.ts'
+import { blobIdsOf, blobNameOf, isEarlierVersion, type Blob } from '../../../../manager/store/blob-versions.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
+import type { TaskSpec } from '../../../../src/api/generated/specs.ts'
+import { lastGoodOf } from '../../../../src/api/swarm/last-good.ts'
+import { stateOf } from '../../../../src/api/swarm/task-state.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import type { ChangeStackResponse } from '../../../../src/api/generated/stacks.ts'
 import { isRefusal } from '../commands.ts'
@@ -20,6 +23,8 @@ export class StackObserver implements Observer {
   readonly #parts = new Set<string>()
   /** The names of the secrets that have been rotated. */
   readonly #rotated = new Set<string>()
+  /** The values of secrets that each service has run with, or has had while it needed no task. */
+  readonly #ran = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -59,7 +64,9 @@ export class StackObserver implements Observer {
       const isRestored = object.restoredSpecVersion !== before.get('service', object.id)?.restoredSpecVersion
       const isKept = (part: string): boolean =>
         isAsPromised('DeploysWhole', {
-          'A rotated value that has run well stays': [...this.#rotated].some(name => part.includes(` and ${name}=`)),
+          'A rotated value that has run well stays': this.#keptValues(before, view, object).some(value =>
+            part.endsWith(` and ${value}`),
+          ),
         })
       const unknown = parts.find(part => !this.#parts.has(part) && !isKept(part))
       if (isRestored) this.#checkRotations(before, view, object)
@@ -67,7 +74,31 @@ export class StackObserver implements Observer {
         this.#world.violate('DeploysWhole', `the rollback of a stack has brought ${unknown}, which it never ran`)
       this.#knownImages.add(imageOf(object.spec))
       for (const part of parts) this.#parts.add(part)
+      if (object.spec?.replicated?.replicas === 0) this.#noteRun(view, nameOf(object), object.spec.task)
     }
+    for (const { kind, object } of changes)
+      if (kind === 'task' && ['running', 'complete'].includes(stateOf(object)))
+        this.#noteRun(view, object.serviceAnnotations?.name ?? '', object.spec)
+  }
+
+  #noteRun(view: StoreView, service: string, spec: TaskSpec | undefined): void {
+    for (const secret of secretsOf(view, spec)) this.#ran.add(`${service} ${valueOf(secret)}`)
+  }
+
+  /** The service's values of rotated secrets that it has run with or just had. Without one, it takes the newest. */
+  #keptValues(before: StoreView, view: StoreView, service: Service): readonly string[] {
+    const old = before.get('service', service.id)
+    const had = secretsOf(before, old?.spec?.task).map(valueOf)
+    const used = secretsOf(before, ((old && lastGoodOf(old)) ?? old)?.spec?.task).map(blobNameOf)
+    return secretsOf(view, service.spec?.task)
+      .filter(secret => this.#rotated.has(blobNameOf(secret)))
+      .filter(
+        secret =>
+          this.#ran.has(`${nameOf(service)} ${valueOf(secret)}`) ||
+          had.includes(valueOf(secret)) ||
+          (!used.includes(blobNameOf(secret)) && !isEarlierVersion(secret)),
+      )
+      .map(valueOf)
   }
 
   /** An automatic rollback gives a service a rotated-out value only if it has not run well with another since. */
@@ -109,15 +140,21 @@ function hasApplied(view: StoreView, { name, services }: StackFile): boolean {
   })
 }
 
+function secretsOf(view: StoreView, spec: TaskSpec | undefined): readonly Blob[] {
+  return blobIdsOf(spec, 'secret').flatMap(id => view.get('secret', id) ?? [])
+}
+
+function valueOf(blob: Blob): string {
+  return `${blobNameOf(blob)}=${Buffer.from(blob.spec?.data ?? []).toString()}`
+}
+
 function partsOf(view: StoreView, service: Service): readonly string[] {
   const { secrets = [], configs = [] } = service.spec?.task?.container ?? {}
   const blobs = [
     ...secrets.map(({ secretId }) => view.get('secret', secretId)),
     ...configs.map(({ configId }) => view.get('config', configId)),
   ]
-  const data = blobs.flatMap(blob =>
-    blob ? `${blobNameOf(blob)}=${Buffer.from(blob.spec?.data ?? []).toString()}` : [],
-  )
+  const data = blobs.flatMap(blob => (blob ? valueOf(blob) : []))
   const version = `${nameOf(service)} with ${imageOf(service.spec)}`
   return [version, ...data.map(each => `${version} and ${each}`)]
 }
