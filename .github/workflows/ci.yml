@@ -71,5 +71,5 @@ jobs:
         folder: ${{ fromJSON(needs.plan.outputs.folders) }}
     uses: ./.github/workflows/in-debian.yml
     with:
-      command: npm run test:overflow -- ${{ matrix.folder }}
+      command: npm run suite -- overflow ${{ matrix.folder }}
       base: ${{ needs.plan.outputs.base }}

@@ -1,4 +1,4 @@
-# All that `npm run test:all` runs, in parallel jobs, and new seeds of the simulated world.
+# All that `npm run suite -- all` runs, in parallel jobs, and new seeds of the simulated world.
 name: Nightly
 on:
   schedule:
@@ -28,7 +28,7 @@ jobs:
   test:
     uses: ./.github/workflows/in-debian.yml
     with:
-      command: CI=true npm run test:full
+      command: CI=true npm run suite -- full
 
   long:
     needs: plan
@@ -38,12 +38,12 @@ jobs:
         folder: ${{ fromJSON(needs.plan.outputs.folders) }}
     uses: ./.github/workflows/in-debian.yml
     with:
-      command: npm run test:long -- ${{ matrix.folder }}
+      command: npm run suite -- long ${{ matrix.folder }}
 
   switched-off:
     uses: ./.github/workflows/in-debian.yml
     with:
-      command: npm run setup -- peer && npm run test:switched-off
+      command: npm run suite -- switched-off
 
   world:
     uses: ./.github/workflows/in-debian.yml

@@ -6,6 +6,7 @@
 #   --winget-id  its identifier in winget, PUBLISHER.NAME (default: Shoal.Shoal)
 #   --arch       amd64 or arm64 (default: both)
 #   --skip-audit releases without `npm audit`: where no registry answers it, or after judging each advisory harmless
+#   --skip-tests releases although `npm run suite -- all` has not passed for this commit
 set -euo pipefail
 shopt -s inherit_errexit nullglob
 umask 022
@@ -20,10 +21,11 @@ fail() { echo "release: $1" >&2; exit 1; }
 . "$here/repositories.sh"
 
 read_options() {
-  url='' key='' out='' npm_name=shoal-cli winget_id=Shoal.Shoal architectures=() skip_audit=''
+  url='' key='' out='' npm_name=shoal-cli winget_id=Shoal.Shoal architectures=() skip_audit='' skip_tests=''
   while [ $# -gt 0 ]; do
     [ "$1" != --help ] || { sed -n '2,/^set /s/^# //p' "$0"; exit; }
     [ "$1" != --skip-audit ] || { skip_audit=1; shift; continue; }
+    [ "$1" != --skip-tests ] || { skip_tests=1; shift; continue; }
     [ $# -gt 1 ] || fail "$1 is no option with a value: see the head of $0"
     case $1 in
       --url) url=${2%/} ;;
@@ -63,6 +65,12 @@ check_tag() {
   grep -qF "VERSION = '$version'" src/base/version.ts || fail "src/base/version.ts does not have the version $version"
   heading=$(grep -m 1 '^## ' CHANGELOG.md)
   [ "$heading" = "## $version" ] || fail "CHANGELOG.md begins with \"$heading\", not with \"## $version\""
+}
+
+check_tests() {
+  [ -z "$skip_tests" ] || { echo 'release: this commit may not pass its tests (--skip-tests)' >&2; return; }
+  { [ -d .test-record ] && npm run --silent suite -- all --list >&2; } ||
+    fail 'not every test has passed for this commit: run "sudo npm run suite -- all", or release with --skip-tests'
 }
 
 # Checks the shipped libraries for known vulnerabilities. Offline, npm would report none without asking.
@@ -121,6 +129,7 @@ publish() {
 read_options "$@"
 cd "$checkout"
 check_tag
+check_tests
 check_tools
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

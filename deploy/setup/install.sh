@@ -2,7 +2,7 @@
 # Installs the system packages that are missing (packages.txt). In a checkout, it then installs npm's and builds.
 #   install.sh           what running needs
 #   install.sh try       the same, but it continues without packages that it cannot install; for npm test
-#   install.sh test      and what npm run test:full needs; Docker 28 is unpacked into ~/.cache/shoal, not installed
+#   install.sh test      and what the suite "full" needs; Docker 28 is unpacked into ~/.cache/shoal, not installed
 #   install.sh peer      and what the long tests need: Docker 20.10, SDKs, a browser, backup servers
 #   install.sh bench     what running needs, and etcd, for comparison (npm run bench:raft)
 #   install.sh machine   only what deploy/lab/machine.sh needs

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { chooseLongTests, foldersOfPath } from '../support/runner/choose-long-tests.ts'
 import { LANDING_BUDGET } from '../support/runner/ci.ts'
 import { KNOWN_FLAKY } from '../support/runner/exceptions.ts'
-import { LONG_TESTS, TEST_FOLDERS } from '../support/runner/long-tests.ts'
+import { GUARDS, LONG_TESTS, TEST_FOLDERS } from '../support/runner/long-tests.ts'
+import { queueOf } from '../support/runner/side-by-side.ts'
 import { listTestFiles } from '../support/runner/test-files.ts'
 
 const TABLE = 'test/support/runner/long-tests.ts'
@@ -44,8 +45,30 @@ test('a change to a feature runs the folder of its name and its related tests', 
   }
 })
 
-test('a landing that changes everything has time for the first test of each folder', () => {
-  const chosen = chosenFor(pathsBelow('src', 'agent', 'manager', 'proto', 'deploy')).slice(0, TEST_FOLDERS.length)
+test('a change to a guarded source runs all tests that guard it', () => {
+  for (const [source, starts] of Object.entries(GUARDS)) {
+    assert.ok(existsSync(source), source)
+    for (const start of starts) {
+      const guards = LONG_TESTS.filter(({ file }) => file.startsWith(`test/hosts/${start}`))
+      assert.ok(guards.length > 0 && guards.every(({ file }) => chosenFor([source]).includes(file)), start)
+    }
+  }
+})
+
+test('long tests that may run side by side have labs of different names', () => {
+  const queues = new Map<string, string>()
+  for (const { file } of LONG_TESTS)
+    for (const [, name = ''] of readFileSync(file, 'utf8').matchAll(
+      /(?:[A-Z]\w*\.(?:up|start)\(|LAB = |NAME = )'([a-z]\w+)'/g,
+    )) {
+      assert.equal(queues.get(name) ?? queueOf(file), queueOf(file), `${file} shares the lab ${name}`)
+      queues.set(name, queueOf(file))
+    }
+})
+
+test('a landing that changes all other sources has time for the first test of each folder', () => {
+  const changed = pathsBelow('src', 'agent', 'manager', 'proto', 'deploy').filter(path => !(path in GUARDS))
+  const chosen = chosenFor(changed).slice(0, TEST_FOLDERS.length)
   assert.deepEqual(new Set(chosen), new Set(TEST_FOLDERS.map(({ tests }) => tests[0]?.file)))
 })
 

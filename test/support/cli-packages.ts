@@ -6,7 +6,7 @@ import { run } from './lab.ts'
 /** With the first download of Node.js. */
 const SCRIPT_MS = 600_000
 
-/** The scripts of deploy/package/cli in a copy of this build: other tests replace the checkout's bundle. */
+/** The scripts of deploy/package/cli in a copy of this build, since other tests run from the checkout's bundle. */
 export class CliPackages {
   readonly root: string
 

@@ -1,4 +1,4 @@
-/** `npm test` sets this for the unit tests. `npm run test:full` repeats those that call `rounds` without it. */
+/** `npm test` sets this for the unit tests. `npm run suite -- full` repeats those that call `rounds` without it. */
 export const FEW_ROUNDS = 'SHOAL_FEW_ROUNDS'
 const QUICK_SHARE = 1 / 5
 

@@ -9,10 +9,10 @@ const FOLDERS = [
   row('upgrade', { covers: 'proto docs/guide/upgrade.md', tests: 'e:10 f:10' }),
 ]
 
-/** The names of the covering tests, of those left out, and of the rotation. */
+/** The names of the edited and covering tests, of those left out, and of the rotation. */
 function choose(changed: readonly string[], { seconds = 100, rotationSeconds = 100, rotation = 0 } = {}): string {
   const choice = chooseLongTests(FOLDERS, { source: '', changed, rotation }, { seconds, rotationSeconds })
-  return [choice.covering, choice.leftOut, choice.rotating]
+  return [[...choice.edited, ...choice.covering], choice.leftOut, choice.rotating]
     .map(tests => tests.map(({ file }) => nameOf(file).at(-1)).join(''))
     .join('|')
 }
@@ -26,8 +26,13 @@ test('each folder gets a test before any gets a second', () => {
   assert.equal(choose(['manager/raft/vote.ts', 'proto/a.proto'], { seconds: 40 }), 'aec|fbd|')
 })
 
-test('the folder that is closest to most files comes first, and edited tests follow the first round', () => {
-  assert.equal(choose(['test/hosts/long/raft/b.test.ts', 'proto/a.proto', 'agent/a.ts', 'agent/b.ts']), 'cebdf||a')
+test('the folder that is closest to most files comes first, after the edited tests', () => {
+  assert.equal(choose(['test/hosts/long/raft/b.test.ts', 'proto/a.proto', 'agent/a.ts', 'agent/b.ts']), 'bcedf||a')
+})
+
+test('an edited test runs although there is no time for it', () => {
+  const changed = ['test/hosts/long/raft/b.test.ts', 'proto/a.proto']
+  assert.equal(choose(changed, { seconds: 20, rotationSeconds: 20 }), 'b|ef|')
 })
 
 test('a changed long test runs, and unit tests and pages choose none unless a row names them', () => {

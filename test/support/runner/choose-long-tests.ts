@@ -1,9 +1,11 @@
 import { basename, dirname } from 'node:path'
 import type { Landing } from './landing.ts'
-import type { LongTest, TestFolder } from './long-tests.ts'
+import { GUARDS, type LongTest, type TestFolder } from './long-tests.ts'
 
 export interface Choice {
-  /** Tests of the change that there is time for, the most telling first. */
+  /** Tests that the change edits. They run whether there is time or not. */
+  readonly edited: readonly LongTest[]
+  /** Other tests of the change that there is time for, the most telling first. */
   readonly covering: readonly LongTest[]
   /** Tests of the change that there is no time for. */
   readonly leftOut: readonly LongTest[]
@@ -16,21 +18,25 @@ export interface Budget {
   readonly rotationSeconds: number
 }
 
-/** The long tests of one landing: first those that cover the change, then the others in rotation. */
+/** The long tests of one landing: those that it edits, those that cover it, then the others in rotation. */
 export function chooseLongTests(
   folders: readonly TestFolder[],
   { changed, rotation }: Landing,
   budget: Budget,
 ): Choice {
   const tests = interleave(folders.map(folder => folder.tests))
-  const touched = rankCovering(folders, changed.flatMap(withPageTest))
-  const covering = fit(touched, budget.seconds)
+  const edited = tests.filter(({ file }) => changed.includes(file))
+  const touched = rankCovering(folders, changed.flatMap(withPageTest)).filter(test => !edited.includes(test))
+  const covering = fit(touched, budget.seconds - secondsOf(edited))
   const start = rotation % tests.length
-  const others = [...tests.slice(start), ...tests.slice(0, start)].filter(test => !touched.includes(test))
+  const others = [...tests.slice(start), ...tests.slice(0, start)].filter(
+    test => !touched.includes(test) && !edited.includes(test),
+  )
   return {
+    edited,
     covering,
     leftOut: touched.filter(test => !covering.includes(test)),
-    rotating: fit(others, budget.rotationSeconds - secondsOf(covering)),
+    rotating: fit(others, budget.rotationSeconds - secondsOf([...edited, ...covering])),
   }
 }
 
@@ -41,9 +47,9 @@ function withPageTest(path: string): readonly string[] {
 }
 
 /**
- * Orders the tests that cover a change. Each folder gets one test before any gets a second, so that a large change
- * leaves no part out. Edited tests follow, then the rest of the folders that are closest to a changed file, then the
- * rest of the other folders.
+ * Orders the tests that cover a change. Those that guard a changed file come first. Then each folder gets one test
+ * before any gets a second, so that a large change leaves no part out. Tests with a changed page or helper follow, then
+ * the rest of the folders that are closest to a changed file, then the rest of the other folders.
  */
 function rankCovering(folders: readonly TestFolder[], changed: readonly string[]): readonly LongTest[] {
   const all = folders.flatMap(({ tests }) => tests)
@@ -56,10 +62,13 @@ function rankCovering(folders: readonly TestFolder[], changed: readonly string[]
   const closest = byFrequency(matches.flatMap(match => match.closest)).map(queueOf)
   const covering = byFrequency(matches.flatMap(match => match.covering)).map(queueOf)
   const first = [...closest, ...covering].flatMap(queue => queue.slice(0, 1))
-  const edited = all.filter(({ file }) =>
+  const guards = changed
+    .flatMap(path => GUARDS[path] ?? [])
+    .flatMap(start => all.filter(({ file }) => file.startsWith(`test/hosts/${start}`)))
+  const affected = all.filter(({ file }) =>
     changed.some(path => path === file || path.startsWith(file.replace(/\.test\.ts$/, '/'))),
   )
-  return [...new Set([...first, ...edited, ...interleave(closest), ...interleave(covering)])]
+  return [...new Set([...guards, ...first, ...affected, ...interleave(closest), ...interleave(covering)])]
 }
 
 /** The test folders that cover a path. The closest are those that name the deepest folder above it. */
@@ -100,13 +109,14 @@ function fit(tests: readonly LongTest[], seconds: number): readonly LongTest[] {
   })
 }
 
-const secondsOf = (tests: readonly LongTest[]): number => tests.reduce((sum, { seconds }) => sum + seconds, 0)
+export const secondsOf = (tests: readonly LongTest[]): number => tests.reduce((sum, { seconds }) => sum + seconds, 0)
 
 export function describeChoice({ source, changed }: Landing, choice: Choice): readonly string[] {
   const line = (title: string, tests: readonly LongTest[]): readonly string[] =>
     tests.length === 0 ? [] : [`${title} (${secondsOf(tests)} s): ${tests.map(({ file }) => nameOf(file)).join(' ')}`]
   return [
     `changed files: ${changed.length}, ${source}`,
+    ...line('edited tests', choice.edited),
     ...line('tests that cover them', choice.covering),
     ...line('tests that cover them too, but do not fit', choice.leftOut),
     ...line('tests in rotation', choice.rotating),

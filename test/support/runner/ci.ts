@@ -1,6 +1,6 @@
 /** The time that continuous integration has, and the long tests that it spends it on. */
 import { execFileSync } from 'node:child_process'
-import { chooseLongTests, describeChoice, type Budget } from './choose-long-tests.ts'
+import { chooseLongTests, describeChoice, secondsOf, type Budget } from './choose-long-tests.ts'
 import { readLanding, type Landing } from './landing.ts'
 import { TEST_FOLDERS, type LongTest } from './long-tests.ts'
 
@@ -15,7 +15,7 @@ export const LONG_TESTS_END_SECONDS = 62 * 60
  */
 export const SEED_RANGE = ['--from', '101', '--seeds', '400'] as const
 
-/** npm run test:full and the seeds, on the CI machine. */
+/** npm run suite -- full and the seeds, on the CI machine. */
 const BEFORE_LONG_TESTS_SECONDS = (17 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
 const ROTATION_END_SECONDS = 45 * 60
@@ -25,18 +25,32 @@ export const LANDING_BUDGET: Budget = {
   rotationSeconds: ROTATION_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
 }
 
+/** Side by side, this many seconds of tests fit into one. */
+const SIDE_BY_SIDE_FACTOR = 1.5
+
 /** The choice depends on the commit alone, not on how fast this machine is. */
 export function planLanding(): {
   readonly tests: readonly LongTest[]
   /** Tests that cover the change and do not fit. */
   readonly overflow: readonly LongTest[]
+  readonly edited: readonly LongTest[]
+  /** The edited tests fit only side by side. */
+  readonly isOverBudget: boolean
+  /** Why they do not fit at all. */
+  readonly fault: string | undefined
   readonly lines: readonly string[]
 } {
   const landing = presentLanding()
   const choice = chooseLongTests(TEST_FOLDERS, landing, LANDING_BUDGET)
   const seeds = `seeds: npm run sim:world -- ${SEED_RANGE.join(' ')}`
+  const minutes = secondsOf(choice.edited) / 60
+  const minutesMax = (SIDE_BY_SIDE_FACTOR * LANDING_BUDGET.seconds) / 60
+  const fault = `the edited long tests take ${Math.ceil(minutes)} minutes, and CI has ${minutesMax}: land them in parts`
   return {
-    tests: [...choice.covering, ...choice.rotating],
+    tests: [...choice.edited, ...choice.covering, ...choice.rotating],
+    edited: choice.edited,
+    isOverBudget: secondsOf(choice.edited) > LANDING_BUDGET.seconds,
+    fault: minutes > minutesMax ? fault : undefined,
     overflow: choice.leftOut,
     lines: [...describeChoice(landing, choice), seeds],
   }

@@ -1,4 +1,4 @@
-/** Every test that `npm run test:full` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
+/** Every test that the suite `full` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
 export interface LongTest {
   /** From the repository's root. */
   readonly file: string
@@ -247,6 +247,18 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       providers:150 nat:150 server-in-use:200 hardened-quickstart:700`,
   }),
 ]
+
+/** Sources whose rules only tests of other folders show: the starts of those tests' paths below test/hosts. */
+export const GUARDS: Readonly<Record<string, readonly string[]>> = {
+  'manager/orchestrator/stop-gate.ts': [
+    'long/applications/lost-client',
+    'long/applications/single-replica',
+    'upgrade/rollouts',
+  ],
+  'agent/engine/container/database-guard.ts': ['long/compose/up-servers', 'long/compose/scripted-databases'],
+  'src/api/engine/databases.ts': ['long/applications/'],
+  'manager/control/database-sharing.ts': ['long/applications/'],
+}
 
 export const LONG_TESTS: readonly LongTest[] = TEST_FOLDERS.flatMap(({ tests }) => tests)
 

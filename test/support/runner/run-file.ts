@@ -55,8 +55,7 @@ async function runToEnd(
   const [program = '', ...args] = lowPriority ? ['nice', '-n', '19', ...node] : node
   const descriptor = openSync(output, 'w')
   const child = spawn(program, args, {
-    // From dist/, unless the suite says otherwise: tests of the packages replace the bundles.
-    env: { SHOAL_BUNDLES: '0', ...process.env, ...env },
+    env: { ...process.env, ...env },
     stdio: ['ignore', descriptor, descriptor],
     // Ctrl-C reaches the runner alone, which takes down what the file has made.
     detached: process.platform !== 'win32',

@@ -2,6 +2,7 @@ import { formBatches, splitBatch } from './batches.ts'
 import { KNOWN_FLAKY } from './exceptions.ts'
 import { longTestOf } from './long-tests.ts'
 import { retryKnownFlaky, type Flaky } from './retry.ts'
+import { runSideBySide } from './side-by-side.ts'
 import { readFileRun, type Failure, type FileResult } from './test-result.ts'
 import type { RunFileOptions } from './run-file.ts'
 import type { FileRun } from './test-result.ts'
@@ -14,6 +15,10 @@ export interface Suite {
   readonly concurrency: number
   /** Its tests use real hosts. They take long, so each file is reported when it ends. */
   readonly onHosts?: boolean
+  /** Fewer than `concurrency` run while the CPUs are busy (side-by-side.ts). */
+  readonly sideBySide?: boolean
+  /** How its files run, if another suite has them too. */
+  readonly variant?: string
   readonly sharesProcesses?: boolean
   readonly lowPriority?: boolean
   readonly env?: Readonly<Record<string, string>>
@@ -32,6 +37,8 @@ export interface SuiteOptions {
   readonly signal: AbortSignal
   /** Is asked before each file; those refused are left out of the result. */
   readonly mayStart?: (file: string) => boolean
+  /** Is called when a process has ended. */
+  readonly onEnd?: (results: readonly FileResult[]) => void
   readonly knownFlaky?: readonly string[]
   readonly secondsMaxOf?: (file: string) => number
 }
@@ -48,6 +55,7 @@ export async function runSuite(suite: Suite, runFile: RunFile, options: SuiteOpt
   const {
     signal,
     mayStart = () => true,
+    onEnd,
     knownFlaky = Object.keys(KNOWN_FLAKY),
     secondsMaxOf = fileSecondsMax,
   } = options
@@ -59,7 +67,9 @@ export async function runSuite(suite: Suite, runFile: RunFile, options: SuiteOpt
     const timer = setTimeout(() => limit.abort(`the limit of ${seconds} s for this file`), seconds * 1000)
     try {
       const ended = await runFile(file, { ...suite, others, signal: AbortSignal.any([signal, limit.signal]) })
-      return (others.length === 0 ? [ended] : splitBatch(batch, ended)).map(readFileRun)
+      const results = (others.length === 0 ? [ended] : splitBatch(batch, ended)).map(readFileRun)
+      onEnd?.(results)
+      return results
     } finally {
       clearTimeout(timer)
     }
@@ -70,17 +80,20 @@ export async function runSuite(suite: Suite, runFile: RunFile, options: SuiteOpt
 }
 
 async function runAll(
-  { files, concurrency, sharesProcesses = false }: Suite,
+  { files, concurrency, sharesProcesses = false, sideBySide = false }: Suite,
   run: (batch: readonly string[]) => Promise<readonly FileResult[]>,
   mayStart: (file: string) => boolean,
 ): Promise<readonly FileResult[]> {
   const waiting = sharesProcesses ? [...formBatches(files)] : files.map(file => [file])
   const results: FileResult[] = []
-  const work = async (): Promise<void> => {
-    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift())
-      if (batch.every(mayStart)) results.push(...(await run(batch)))
+  const complete = async (batch: readonly string[]): Promise<void> => {
+    if (batch.every(mayStart)) results.push(...(await run(batch)))
   }
-  await Promise.all(Array.from({ length: concurrency }, work))
+  const work = async (): Promise<void> => {
+    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift()) await complete(batch)
+  }
+  if (sideBySide) await runSideBySide(files, file => complete([file]), { concurrency })
+  else await Promise.all(Array.from({ length: concurrency }, work))
   return results
 }
 

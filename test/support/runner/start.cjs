@@ -5,14 +5,20 @@
 require('../../../deploy/setup/check-node.cjs')
 const { spawnSync } = require('child_process')
 
-const LONG_PLANS = ['long', 'landing', 'overflow', 'upgrade', 'all', 'ci']
+/** The suites that need each level of install.sh. */
+const LEVELS = {
+  try: ['test'],
+  test: ['unit', 'simulation', 'e2e', 'full', 'hosts'],
+  peer: ['landing', 'overflow', 'ci', 'upgrade', 'long', 'switched-off', 'all'],
+}
 const plan = process.argv[2]
 
 function setUp() {
-  if (process.platform !== 'linux') return spawnSync(process.execPath, ['deploy/setup/build.mjs'], { stdio: 'inherit' })
+  const level = Object.keys(LEVELS).find(name => LEVELS[name].includes(plan))
+  if (process.platform !== 'linux' || level === undefined || process.argv.includes('--list'))
+    return spawnSync(process.execPath, ['deploy/setup/build.mjs'], { stdio: 'inherit' })
   // Tests run programs such as haproxy, which are not on an ordinary user's PATH.
   process.env.PATH += ':/usr/local/sbin:/usr/sbin:/sbin'
-  const level = plan === 'test' ? 'try' : LONG_PLANS.includes(plan) ? 'peer' : 'test'
   return spawnSync('bash', ['deploy/setup/install.sh', level], { stdio: 'inherit' })
 }
 

@@ -23,7 +23,12 @@ const NO_CERTIFICATES = { NODE_EXTRA_CA_CERTS: '' }
 /** Sorts test files into suites. */
 export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readonly<Record<SuiteName, Suite>> {
   const below = (folder: string): readonly string[] => files.filter(file => file.startsWith(`test/hosts/${folder}/`))
-  const env = { FUZZ_SEED: fuzzSeed }
+  const long = {
+    concurrency: availableParallelism() + 2,
+    onHosts: true,
+    sideBySide: true,
+    env: { FUZZ_SEED: fuzzSeed },
+  }
   const units = files.filter(file => !file.startsWith('test/hosts/') && !SIMULATION.test(file))
   const isQuick = (file: string): boolean => !file.startsWith('test/') && !NEED_TEST_TOOLS.includes(file)
   return {
@@ -40,7 +45,7 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
       files: files.filter(file => file === TOUR),
       concurrency: 1,
       onHosts: true,
-      env: { ...NO_CERTIFICATES, SHOAL_BUNDLES: '1' },
+      env: NO_CERTIFICATES,
     },
     contracts: {
       name: 'contracts, rules and crash tests',
@@ -61,25 +66,17 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
       files: below('end-to-end'),
       concurrency: 3,
       onHosts: true,
-      // As packages ship them. Each daemon then starts with a quarter of the processor time.
-      env: { SHOAL_BUNDLES: '1' },
     },
-    long: {
-      name: 'long',
-      files: below('long'),
-      concurrency: 1,
-      onHosts: true,
-      env,
-    },
-    machines: { name: 'whole machines', files: below('machines'), concurrency: 1, onHosts: true },
-    upgrade: { name: 'upgrade', files: below('upgrade'), concurrency: 1, onHosts: true },
+    long: { ...long, name: 'long', files: below('long') },
+    machines: { ...long, name: 'whole machines', files: below('machines') },
+    upgrade: { ...long, name: 'upgrade', files: below('upgrade') },
   }
 }
 
 /** The unit tests that played only some of their rounds, now with all of them. */
 export function withAllRounds(unit: Suite): Suite {
   const files = unit.files.filter(file => readFileSync(file, 'utf8').includes('/support/rounds.ts'))
-  return { name: 'property tests with all rounds', files, concurrency: 2, env: NO_CERTIFICATES }
+  return { name: 'property tests with all rounds', variant: 'all rounds', files, concurrency: 2, env: NO_CERTIFICATES }
 }
 
 /** A suite with the files whose names have one of the words in them. */

@@ -1,6 +1,6 @@
 import type { Flaky } from './retry.ts'
 import type { Suite, SuiteResult } from './run-suite.ts'
-import type { Failure, FileRun } from './test-result.ts'
+import type { Failure, FileResult } from './test-result.ts'
 
 /** What a check or a suite of tests has shown. */
 export interface Outcome {
@@ -26,9 +26,13 @@ export function outcomeOfSuite({ name, files, flaky }: SuiteResult): Outcome {
   }
 }
 
-/** Printed when a test file has ended. */
-export const describeFileRun = ({ file, seconds, fault }: FileRun): string =>
-  `${`${seconds.toFixed(1)} s`.padStart(13)} ${file}${fault === undefined ? '' : ` ${fault}`}`
+/** Printed when a test file has ended. Its first failures follow at once, since the suite may end hours later. */
+export function describeFile({ file, seconds, failures }: FileResult): readonly string[] {
+  return [
+    `${`${seconds.toFixed(1)} s`.padStart(13)} ${file}${failures.length === 0 ? '' : `: ${failures.length} failed`}`,
+    ...failures.slice(0, 2).flatMap(failure => describeFailure(failure, 20)),
+  ]
+}
 
 /** Printed while a suite runs. @param seconds since the start of the whole run */
 export function describeProgress({ name, files }: Suite, done: number, seconds: number): string {

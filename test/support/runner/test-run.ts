@@ -1,17 +1,18 @@
 import { countEnded } from './batches.ts'
-import { check, outcomeOfCheck, type CheckOptions } from './check.ts'
+import { check, outcomeOfCheck } from './check.ts'
 import { nameOf } from './choose-long-tests.ts'
-import { LONG_TESTS_END_SECONDS, planLanding, SEED_RANGE } from './ci.ts'
+import { LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
 import { MARK, markedProcesses, takeDownLeftovers, type MarkedProcess } from './leftovers.ts'
 import { findWrongSeconds, longTestOf } from './long-tests.ts'
 import { describeLeftOut, type Lack } from './needs.ts'
 import type { Step } from './plans.ts'
 import { runFile } from './run-file.ts'
 import { runSuite, type Suite } from './run-suite.ts'
-import { narrow, suitesOf, withAllRounds } from './suites.ts'
+import { checksOf, pieceOf, suiteOf, type Check } from './steps.ts'
+import { narrow, suitesOf } from './suites.ts'
 import {
   describeCheck,
-  describeFileRun,
+  describeFile,
   describeProgress,
   describeRun,
   describeSuite,
@@ -19,7 +20,15 @@ import {
   type Outcome,
 } from './summary.ts'
 import { listTestFiles } from './test-files.ts'
+import type { Piece, PieceResult, TestRecord } from './test-record.ts'
+import type { FileResult } from './test-result.ts'
 import { listTraces, newTraces } from './traces.ts'
+
+/** The pieces of the whole suite that this run is for. It skips those that have passed, and records the others. */
+export interface WholeSuite {
+  readonly record: TestRecord
+  readonly pieces: readonly Piece[]
+}
 
 interface TestRunOptions {
   readonly id: string
@@ -33,17 +42,8 @@ interface TestRunOptions {
   readonly isCi: boolean
   /** Docker or the demo may be at work beside the run, so new mounts and namespaces need not be its leftovers. */
   readonly sharesMachine: boolean
+  readonly whole: WholeSuite | undefined
 }
-
-const CHECKS = [
-  ['generated code is what proto/ says', 'node', 'proto/generate.mjs', '--check'],
-  ['house rules (layers, cycles, ambient effects)', 'node', 'dist/test/rules/main.js'],
-  ['mistakes that the linter knows (npm run lint)', 'npm', 'run', '--silent', 'lint'],
-  ['shell and Lua (npm run lint:scripts)', 'npm', 'run', '--silent', 'lint:scripts'],
-  ['layout (npm run format)', 'npm', 'run', '--silent', 'format:check'],
-] as const
-
-const FEW_SEEDS = ['--from', '21', '--seeds', '4', '--workers', '1']
 
 /** What was just killed takes a moment to go. */
 const TRACES_TRIES = 20
@@ -60,7 +60,7 @@ export class TestRun {
   readonly #leftOut: string[] = []
   readonly #beganMs = performance.now()
   #marked: readonly MarkedProcess[] = []
-  /** Test files. */
+  /** Test files and checks. */
   #ran = 0
 
   constructor(options: TestRunOptions) {
@@ -81,11 +81,12 @@ export class TestRun {
     if (before !== undefined)
       this.#reportCheck(outcomeOfCheck('the run left nothing behind', await this.#tracesSince(before)))
     await this.#takeDownLeftovers()
-    const mayBeEmpty = plan.flat().includes('overflow') && this.#options.words.length === 0
+    const { whole, words } = this.#options
+    const mayBeEmpty = whole ? whole.pieces.length > 0 : plan.flat().includes('overflow') && words.length === 0
     if (this.#ran + this.#leftOut.length === 0 && !mayBeEmpty && !this.#stopped.signal.aborted)
       this.#reportCheck(outcomeOfCheck('there is a test to run', ['no test file has such a name']))
     this.#reportLeftOut()
-    this.#options.print(describeRun(this.#outcomes))
+    this.#options.print([...(whole?.record.describe(whole.pieces) ?? []), ...describeRun(this.#outcomes)])
     return this.#outcomes.every(({ failures }) => failures.length === 0)
   }
 
@@ -102,56 +103,67 @@ export class TestRun {
 
   async #complete(step: Step): Promise<void> {
     if (this.#stopped.signal.aborted) return
-    // Words choose test files.
-    const hasWords = this.#options.words.length > 0
-    if (step === 'checks') await (hasWords ? undefined : this.#completeChecks())
-    else if (step === 'switched-off') await (hasWords ? undefined : this.#completeSwitchedOff())
-    else if (step === 'few-seeds') await (hasWords ? undefined : this.#completeSeeds(FEW_SEEDS))
-    else if (step === 'seed-range') await (hasWords ? undefined : this.#completeSeeds(SEED_RANGE))
-    else if (step === 'all-rounds') await this.#completeSuite(withAllRounds(this.#suites.unit))
+    const suite = suiteOf(step, this.#suites)
+    if (suite !== undefined) await this.#completeSuite(suite)
     else if (step === 'chosen') await this.#completeChosen()
     else if (step === 'overflow') await this.#completeOverflow()
-    else await this.#completeSuite(this.#suites[step])
+    else await this.#completeChecks(checksOf(step))
   }
 
-  get #checkOptions(): CheckOptions {
-    return { env: { [MARK]: this.#options.id }, signal: this.#stopped.signal }
+  #isDue(piece: Piece): boolean {
+    const { whole } = this.#options
+    return (
+      whole === undefined || (whole.pieces.some(({ name }) => name === piece.name) && !whole.record.hasPassed(piece))
+    )
   }
 
-  async #completeChecks(): Promise<void> {
-    for (const [title, ...command] of CHECKS) {
-      if (this.#stopped.signal.aborted) break
-      this.#reportCheck(await check(title, this.#checkOptions, ...command))
+  /** What an interruption has ended has neither passed nor failed. */
+  #record(results: readonly PieceResult[]): void {
+    if (!this.#stopped.signal.aborted) this.#options.whole?.record.add(results)
+  }
+
+  async #completeChecks(checks: readonly Check[]): Promise<void> {
+    const { id, words } = this.#options
+    const { signal } = this.#stopped
+    for (const { name, file, command, seconds } of checks) {
+      const isNamed = words.length === 0 || words.some(word => file.includes(word))
+      if (signal.aborted || !isNamed || !this.#isDue({ name, file, seconds })) continue
+      const beganMs = performance.now()
+      const outcome = await check(name, { env: { [MARK]: id }, signal }, ...command)
+      this.#ran++
+      this.#reportCheck(outcome)
+      this.#record([{ name, file, seconds: (performance.now() - beganMs) / 1000, hasPassed: outcome.passed > 0 }])
     }
   }
 
-  async #completeSeeds(options: readonly string[]): Promise<void> {
-    const title = `the simulated world keeps all guarantees (npm run sim:world -- ${options.join(' ')})`
-    this.#reportCheck(await check(title, this.#checkOptions, 'node', 'dist/test/simulation/world/main.js', ...options))
-  }
-
-  async #completeSwitchedOff(): Promise<void> {
-    const title = 'tests notice a missing capability (npm run test:switched-off)'
-    const program = 'dist/test/hosts/long/compatibility/switched-off/main.js'
-    this.#reportCheck(await check(title, this.#checkOptions, 'node', program))
-  }
-
-  async #completeSuite(whole: Suite, mayStart?: (file: string) => boolean): Promise<readonly string[]> {
+  async #completeSuite(all: Suite, mayStart?: (file: string) => boolean): Promise<readonly string[]> {
     const { id, words, print, lacks } = this.#options
-    const { files } = narrow(whole, words)
+    const files = narrow(all, words).files.filter(file => this.#isDue(pieceOf(all, file)))
     this.#leftOut.push(...files.filter(file => lacks.some(({ affects }) => affects(file))))
-    const suite = { ...whole, files: files.filter(file => !this.#leftOut.includes(file)) }
+    const suite = { ...all, files: files.filter(file => !this.#leftOut.includes(file)) }
     if (suite.files.length === 0) return []
+    const concurrency = this.#options.concurrency ?? suite.concurrency
     /** How many files each process has ended, by its first file. */
     const counters = new Map<string, () => number>()
     const showProgress = (): void => {
       const done = [...counters.values()].reduce((sum, count) => sum + count(), 0)
       print([describeProgress(suite, done, (performance.now() - this.#beganMs) / 1000)])
     }
+    const onEnd = (results: readonly FileResult[]): void => {
+      // Minutes pass between them.
+      if (suite.onHosts === true) print(results.flatMap(describeFile))
+      this.#record(
+        results.map(({ file, seconds, failures }) => ({
+          ...pieceOf(suite, file),
+          seconds,
+          hasPassed: failures.length === 0,
+        })),
+      )
+    }
     showProgress()
     const ticker = suite.onHosts || suite.lowPriority ? undefined : setInterval(showProgress, PROGRESS_MS)
     const result = await runSuite(
-      { ...suite, concurrency: this.#options.concurrency ?? suite.concurrency, env: { ...suite.env, [MARK]: id } },
+      { ...suite, concurrency, env: { ...suite.env, [MARK]: id } },
       async (file, options) => {
         const onStart = (pid: number, readResults: () => string): void => {
           this.#pids.push(pid)
@@ -159,25 +171,29 @@ export class TestRun {
         }
         const run = await runFile(file, { ...options, onStart })
         counters.set(file, () => 1 + (options.others?.length ?? 0))
-        // Minutes pass between them.
-        if (suite.onHosts === true) print([describeFileRun(run)])
         return run
       },
-      { signal: this.#stopped.signal, mayStart },
+      { signal: this.#stopped.signal, mayStart, onEnd },
     ).finally(() => clearInterval(ticker))
     this.#ran += result.files.length
     this.#outcomes.push(outcomeOfSuite(result))
-    print([...describeSuite(result), ...findWrongSeconds(result.files)])
+    print([...describeSuite(result), ...(concurrency === 1 ? findWrongSeconds(result.files) : [])])
     return result.files.map(({ file }) => file)
   }
 
   /** The long tests of this landing, as many as there is time for. */
   async #completeChosen(): Promise<void> {
     const { print, words } = this.#options
-    const { tests, lines } = planLanding()
+    const { tests, edited, isOverBudget, lines } = planLanding()
     print(lines)
-    const suite = { ...this.#suites.long, name: 'long tests of this landing', files: tests.map(({ file }) => file) }
+    const suite = {
+      ...this.#suites.long,
+      ...(!isOverBudget && { concurrency: 1, sideBySide: false }),
+      name: 'long tests of this landing',
+      files: tests.map(({ file }) => file),
+    }
     const hasTime = (file: string): boolean =>
+      edited.some(test => test.file === file) ||
       (performance.now() - this.#beganMs) / 1000 + (longTestOf(file)?.seconds ?? 0) <= LONG_TESTS_END_SECONDS
     const ran = await this.#completeSuite(suite, hasTime)
     const late = narrow(suite, words).files.filter(file => !ran.includes(file))

@@ -16,7 +16,7 @@ let user: BuildxUser
 
 before(async () => {
   if (skip !== false) return
-  lab = await Lab.up('shoalhistory', 1)
+  lab = await Lab.up('shoalbuildhistory', 1)
   user = new BuildxUser(lab)
 })
 after(async () => {

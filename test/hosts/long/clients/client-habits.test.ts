@@ -13,7 +13,7 @@ const WAIT_MS = 60_000
 
 let lab: Lab
 before(async () => {
-  lab = await Lab.up('shoalhabits', 1)
+  lab = await Lab.up('shoalclienthabits', 1)
   await lab.form(1, 1)
 })
 after(async () => {

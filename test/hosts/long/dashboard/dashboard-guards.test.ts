@@ -18,7 +18,7 @@ let link: string
 let origin: string
 let visitor: Visitor
 before(async () => {
-  lab = await Lab.up('shoalguards', 2, { images: false })
+  lab = await Lab.up('shoaldashguards', 2, { images: false })
   await lab.form(2, 1)
   await once(foreign.listen(0, '127.0.0.1'), 'listening')
   browser = await launchBrowser('--host-resolver-rules=MAP rebound.test 127.0.0.1')

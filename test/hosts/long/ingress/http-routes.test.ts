@@ -74,7 +74,7 @@ test('a rollback does not take a name back that another service has by now', asy
 })
 
 test('beside a certificate that HAProxy refuses, routes go on changing and a killed HAProxy starts again', async t => {
-  await using world = await IngressWorld.start('shoalrefused')
+  await using world = await IngressWorld.start('shoalportinuse')
   world.spawn(process.execPath, '-e', `require('http').createServer((_, answer) => answer.end('up')).listen(8080)`)
   const untilUp = async (host: string): Promise<unknown> =>
     eventually(host, SOON_MS, async () => {

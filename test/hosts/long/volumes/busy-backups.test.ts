@@ -27,7 +27,7 @@ let cluster: VolumeLab
 
 before(async () => {
   assert.equal(await missingPackages(NEWEST_RESTIC, 'restic', ['restic']), false)
-  lab = await Lab.up('shoalbusy', 2)
+  lab = await Lab.up('shoalbusybackups', 2)
   // The daemon has a PATH of its own.
   assert.equal((await lab.lab('exec', '2', 'mount', '--bind', `${NEWEST_RESTIC}/bin`, '/usr/local/sbin')).stderr, '')
   await lab.form(2, 1)

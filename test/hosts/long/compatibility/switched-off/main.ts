@@ -1,7 +1,7 @@
 /**
  * Takes capabilities away, one after the other, and sees whether their tests notice. Each scenario runs first on a
  * Docker Swarm and to Shoal as it is, and must agree. Then Shoal's hosts are started with one function replaced, and
- * the same story must not. `npm run test:switched-off [-- part of a capability's name]`
+ * the same story must not. An argument selects the capabilities with it in their names.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
