@@ -52,9 +52,9 @@ TEXT
 }
 
 if [ -e "$LAB_DIR/dashboard" ] && on 1 version &>/dev/null; then
-  echo "The cluster is running already (state in $LAB_DIR)."
   on 1 node ls
   on 1 stack services demo
+  echo "The cluster is running already (state in $LAB_DIR)."
   next_steps
   exit 0
 fi

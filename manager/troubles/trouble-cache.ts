@@ -39,7 +39,7 @@ export interface TroubleCacheDeps {
  */
 export class TroubleCache implements TroubleSource {
   readonly #deps: TroubleCacheDeps
-  #response: ListTroublesResponse = { notes: [] }
+  #response: ListTroublesResponse = { notes: [], pending: [] }
   #monitor: TroubleMonitor | undefined
   #quorumSinceMs: number
 
@@ -116,6 +116,7 @@ export class TroubleCache implements TroubleSource {
         leader: '',
       }),
       notes: [],
+      pending: [],
     }
   }
 

@@ -57,13 +57,20 @@ async function watching(
       : [{ task: { id: `task-${id}`, serviceId: id, slot: 1, desiredState: 'running', status: { state: 'running' } } }],
   )
   const { store } = await createTestStore({ objects: [{ cluster }, ...objects, ...tasks], nowMs: () => clock.nowMs() })
-  const state = { managers: [] as ManagerReachability[], list: make('TroubleList', {}), looks: 0 }
+  const state = {
+    managers: [] as ManagerReachability[],
+    list: make('TroubleList', {}),
+    pending: [] as string[],
+    looks: 0,
+    isBroken: false,
+  }
   const watch = new TroubleMonitor({
-    features: managerFeatures(),
+    features: [...managerFeatures(), { findTroubles: () => (state.isBroken ? assert.fail('a bug') : []) }],
     ...{ store, clock, logger, inherited },
     nodeId: 'a',
     managers: () => state.managers,
-    onList: ({ list }) => Object.assign(state, { list, looks: state.looks + 1 }),
+    onList: ({ list, pending }) =>
+      Object.assign(state, { list, pending: pending.map(({ title }) => title), looks: state.looks + 1 }),
   })
   watch.start()
   return {
@@ -136,6 +143,24 @@ test('a manager that restarts is no trouble, and one that stays away is, also un
   await next.put(node('c'))
   await next.after(MINUTE_MS)
   assert.deepEqual(next.state.list, { troubles: inherited, omitted: 0, isSettled: true })
+})
+
+test('what is detected is pending until it is listed, and no longer once it is over', async () => {
+  await using world = await watching([node('a'), down('b'), down('c', { spec: { availability: 'drain' } })])
+  assert.deepEqual([await world.after(5_000), world.state.pending], [[], ['Node b is down', 'Node c is down']])
+  assert.deepEqual([await world.after(15_000), world.state.pending], [['Node b is down'], ['Node c is down']])
+  await world.put(node('c'))
+  await world.after(5_000)
+  assert.deepEqual(world.state.pending, [])
+})
+
+test('the list does not count as complete while a detector fails', async () => {
+  await using world = await watching([node('a')])
+  for (const isBroken of [false, true, false]) {
+    world.state.isBroken = isBroken
+    await world.clock.advance(2 * MINUTE_MS)
+    assert.equal(world.state.list.isSettled, !isBroken)
+  }
 })
 
 test('a drained or patched node may be off for a quarter of an hour, and a patch may take an hour', async () => {

@@ -50,6 +50,7 @@ export class TroubleMonitor implements LeaderService {
   #inventories = (): VolumeInventories => NO_INVENTORIES
   #view: StoreView | undefined
   #last: Evaluation | undefined
+  #answer: ListTroublesResponse | undefined
   #isCaughtUp = true
 
   constructor(deps: TroubleMonitorDeps) {
@@ -92,10 +93,13 @@ export class TroubleMonitor implements LeaderService {
       return
     this.#last = current
     try {
-      this.#evaluate(view, managers)
+      this.#answer = this.#evaluate(view, managers)
     } catch (err) {
       this.#deps.logger.error('trouble detection failed', { err })
+      // The last list stays, but no longer shows that nothing else is wrong.
+      if (this.#answer?.list) this.#answer = { ...this.#answer, list: { ...this.#answer.list, isSettled: false } }
     }
+    if (this.#answer !== undefined) this.#deps.onList(this.#answer)
   }
 
   /** Whether the trouble is tracked, even if it is not listed. */
@@ -119,8 +123,8 @@ export class TroubleMonitor implements LeaderService {
     return isSame && this.#tracker.isEmpty && this.reports.isEmpty && !this.#detector.hasRecentCrashes
   }
 
-  #evaluate(view: StoreView, managers: readonly ManagerReachability[]): void {
-    const { clock, nodeId, inherited, onList } = this.#deps
+  #evaluate(view: StoreView, managers: readonly ManagerReachability[]): ListTroublesResponse {
+    const { clock, nodeId, inherited } = this.#deps
     const nowMs = clock.nowMs()
     const findings = this.#detector.find(
       { view, nowMs, open: this.#tracker.open },
@@ -131,7 +135,7 @@ export class TroubleMonitor implements LeaderService {
     const troubles = this.#tracker.update(findings, nowMs)
     // If this leader initialized the cluster, there are no earlier troubles to rediscover.
     const isNewCluster = inherited.length === 0 && (view.cluster()?.meta?.createdAtMs ?? 0) >= this.#startedWallMs
-    onList({
+    return {
       list: {
         troubles: troubles.slice(0, TROUBLES_MAX),
         omitted: Math.max(0, troubles.length - TROUBLES_MAX),
@@ -140,6 +144,7 @@ export class TroubleMonitor implements LeaderService {
       },
       counts: this.#detector.count(view, managers, nodeId),
       notes: this.#detector.notes,
-    })
+      pending: this.#tracker.pending.slice(0, TROUBLES_MAX),
+    }
   }
 }

@@ -67,6 +67,13 @@ export class TroubleTracker {
     )
   }
 
+  /** The troubles that the last evaluation has detected, and that will be listed if they outlast their grace period. */
+  get pending(): readonly Trouble[] {
+    return [...this.#entries].flatMap(([id, { trouble, finding, wasListed, explained }]) =>
+      wasListed || explained !== undefined || finding?.graceMs === Infinity || this.isEnding(id) ? [] : trouble,
+    )
+  }
+
   /** Applies one evaluation. @returns the listed troubles: critical ones first, then in the order of the findings */
   update(findings: readonly Finding[], nowMs: number): readonly Trouble[] {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Node } from '../api/engine/swarm-json.ts'
+import type { ApiClient } from '../client/api-client.ts'
 import { majorityProblem } from './remove-machines.ts'
-import { describeUpgrade, upgradeOrder } from './upgrade-machines.ts'
+import { checkDaemonIsReplaced, describeUpgrade, upgradeOrder } from './upgrade-machines.ts'
 
 const worker = (ID: string): Node => ({ ID, Spec: { Role: 'worker' }, Status: { State: 'ready' } })
 const manager = (ID: string, state: 'leader' | 'reachable' | 'unreachable' = 'reachable'): Node => ({
@@ -27,6 +28,18 @@ test('a removal keeps a working majority of the managers, unless the whole clust
   const damaged = [manager('a', 'leader'), manager('b'), manager('c', 'unreachable')]
   assert.match(majorityProblem(damaged, ['b']) ?? '', /no working majority/)
   assert.equal(majorityProblem(damaged, ['c']), undefined)
+})
+
+test('an upgrade fails while the daemon of the old package still runs', async () => {
+  const check = (installed: string, GitCommit: string): Promise<void> =>
+    checkDaemonIsReplaced({
+      hostname: 'tern',
+      run: async () => `Shoal version ${installed}`,
+      api: () => ({ get: async () => ({ GitCommit }) }) as unknown as ApiClient,
+    })
+  await assert.rejects(check('0.5.0, build 1a2b3c4d', 'e674c038'), /tern: the package is installed, but the old daemon/)
+  await check('0.5.0, build 1a2b3c4d', '1a2b3c4d')
+  await check('0.1.0', '')
 })
 
 test('the report of an upgrade names two versions only if they differ', () => {

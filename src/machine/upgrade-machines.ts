@@ -131,6 +131,18 @@ export function describeUpgrade(before: string, version: string, isChanged: bool
   return isChanged ? `${version} reinstalled, ready` : `${version} is there`
 }
 
+/**
+ * The package restarts the daemon, but a policy-rc.d of the host may forbid that. Version 0.1.0 names no build.
+ * @throws ShoalError `machine-problems` if the daemon runs another build than the installed one
+ */
+export async function checkDaemonIsReplaced(host: Pick<SshHost, 'hostname' | 'run' | 'api'>): Promise<void> {
+  const installed = /, build (\S+)/.exec(await host.run('/usr/bin/shoal --version'))?.[1]
+  if (installed === undefined || installed === (await host.api().get('/version')).GitCommit) return
+  throw machineProblem(
+    `${host.hostname}: the package is installed, but the old daemon still runs. Run "systemctl restart shoal" there`,
+  )
+}
+
 async function upgradeOne(
   machine: KnownMachine,
   manager: SshHost | undefined,
@@ -142,6 +154,7 @@ async function upgradeOne(
   const facts = await readFacts(host)
   const { version, isChanged } = await installPackage(host, facts, packages, deps)
   await startDaemon(host, deps)
+  await checkDaemonIsReplaced(host)
   if (manager !== undefined) {
     const membership = await settledMembership(host, deps)
     if (membership === undefined)

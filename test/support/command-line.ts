@@ -1,4 +1,5 @@
 import { Readable, Writable } from 'node:stream'
+import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { ApiClient } from '../../src/client/api-client.ts'
 import { runCommandLine } from '../../src/cli/command/run-command-line.ts'
@@ -23,14 +24,18 @@ class Text extends Writable {
 /** Runs a command of `shoal` in this process, against a daemon's socket. */
 export async function runLine(
   words: readonly string[],
-  options: { readonly socketPath?: string; readonly environment?: Readonly<Record<string, string>> } = {},
+  options: {
+    readonly socketPath?: string
+    readonly clock?: Clock
+    readonly environment?: Readonly<Record<string, string>>
+  } = {},
 ): Promise<Said> {
   const client = new ApiClient({ kind: 'unix', path: options.socketPath ?? '/nowhere' })
   const [stdout, stderr] = [new Text(), new Text()]
   let status = 0
   const context = {
     api: () => client,
-    clock: new SystemClock(),
+    clock: options.clock ?? new SystemClock(),
     stdin: Readable.from([]),
     stdout,
     stderr,

@@ -1,4 +1,5 @@
 /** Shoal's extension of the Engine API for troubles: `GET /shoal/troubles`. Times are RFC 3339. */
+import { AWAITING_RESTART } from '../swarm/status-messages.ts'
 
 export interface TroubleJson {
   /** "KIND/KEY". Stable while the trouble lasts, and the same if it recurs. */
@@ -50,8 +51,19 @@ export interface TroublesJson {
   readonly Notes?: readonly TroubleNoteJson[]
   /** Sorted so that causes come before their effects. */
   readonly Troubles: readonly TroubleJson[]
+  /** What is detected, but has not lasted long enough to be among `Troubles`. Absent if there is nothing. */
+  readonly Pending?: readonly TroubleJson[]
   /** The number of troubles left out because of the list's size limit. */
   readonly Omitted: number
   /** A new leader is still checking the cluster, so the list may be incomplete. */
   readonly Incomplete?: boolean
+}
+
+/** Whether the answer shows that all is well, which an empty list of troubles alone does not. */
+export function isAllClear({ Troubles, Pending = [], Incomplete, Cluster }: TroublesJson): boolean {
+  if (Troubles.length + Pending.length > 0 || Incomplete === true) return false
+  if (Cluster === undefined) return true
+  // A node without its daemon still counts as ready, but reports nothing.
+  const isRestarting = Cluster.Note?.startsWith(AWAITING_RESTART) === true
+  return !isRestarting && Cluster.ReadyNodes === Cluster.Nodes && Cluster.ReachableManagers === Cluster.Managers
 }

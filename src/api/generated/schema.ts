@@ -14385,6 +14385,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "TroubleNote",
          "id": 8
+        },
+        "pending": {
+         "rule": "repeated",
+         "type": "Trouble",
+         "id": 9
         }
        }
       },

@@ -209,4 +209,6 @@ export interface ListTroublesResponse {
   readonly list?: TroubleList
   readonly counts?: ClusterCounts
   readonly notes: readonly TroubleNote[]
+  /** detected, but still in their grace period */
+  readonly pending: readonly Trouble[]
 }

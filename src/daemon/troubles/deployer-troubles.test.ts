@@ -25,7 +25,12 @@ test('a deployer learns that its services are affected, but no name from outside
     },
   ]
   const notes = ['bank_vault', 'shop_web'].map(name => ({ subject: subjectOf(name), text: name }))
-  const all = make('ListTroublesResponse', { list: { troubles }, notes, counts: { leader: 'bank1' } })
+  const all = make('ListTroublesResponse', {
+    list: { troubles },
+    pending: troubles,
+    notes,
+    counts: { leader: 'bank1' },
+  })
   const own = deployerTroubles(all, SERVICES, ['shop'])
   assert.doesNotMatch(JSON.stringify(own), /bank/)
   assert.deepEqual(
@@ -35,5 +40,6 @@ test('a deployer learns that its services are affected, but no name from outside
       ['shop_db', 'That trouble is of the kind node-down.'],
     ],
   )
+  assert.deepEqual(own.pending, own.list.troubles)
   assert.deepEqual(own.notes, notes.slice(1))
 })

@@ -7,7 +7,7 @@ import { newTrouble } from '../../api/swarm/trouble/new-trouble.ts'
 
 /** Reduces the leader's answer to a deployer's stacks and their services, and hides the names of other services. */
 export function deployerTroubles(
-  { list, notes }: ListTroublesResponse,
+  { list, notes, pending }: ListTroublesResponse,
   services: readonly Service[],
   scope: StackScope,
 ): ListTroublesResponse {
@@ -24,12 +24,16 @@ export function deployerTroubles(
     withoutLargestUser(text).replace(/[\w.-]*\w/g, word =>
       foreign.has(word) || foreign.has(word.replace(/\.\w+$/, '')) ? '(hidden)' : word,
     )
-  const troubles = (list?.troubles ?? []).flatMap(trouble => {
+  const visible = (trouble: Trouble): Trouble | readonly Trouble[] => {
     const { subject, title, cause, remedy } = trouble
     if (!isOwn(subject)) return ownEffects(trouble, own)
     return { ...trouble, title: hide(title), cause: hide(cause), remedy: hide(remedy) }
-  })
-  return { ...(list && { list: { ...list, troubles } }), notes: notes.filter(({ subject }) => isOwn(subject)) }
+  }
+  return {
+    ...(list && { list: { ...list, troubles: list.troubles.flatMap(visible) } }),
+    notes: notes.filter(({ subject }) => isOwn(subject)),
+    pending: pending.flatMap(visible),
+  }
 }
 
 /** The troubles of the deployer's services that are listed only under a cause which it may not see. */

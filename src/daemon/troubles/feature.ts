@@ -85,13 +85,14 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   return { Role, Troubles: found.map(troubleToJson), Omitted: 0 }
 }
 
-function answerToJson({ list, counts, notes }: ListTroublesResponse): TroublesJson {
+function answerToJson({ list, counts, notes, pending }: ListTroublesResponse): TroublesJson {
   const Notes = notes.map(({ subject, text }) => ({ Subject: subjectToJson(subject), Text: text }))
   return {
     Role: 'manager',
     ...(counts !== undefined && { Cluster: countsToJson(counts) }),
     ...(Notes.length > 0 && { Notes }),
     Troubles: list?.troubles.map(troubleToJson) ?? [],
+    ...(pending.length > 0 && { Pending: pending.map(troubleToJson) }),
     Omitted: list?.omitted ?? 0,
     ...(list?.isSettled !== true && { Incomplete: true }),
   }

@@ -9,10 +9,10 @@ import {
   type ServiceRow,
   type TaskRow,
 } from '../../api/dashboard/live.ts'
-import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import type { TroubleJson, TroublesJson } from '../../api/engine/trouble-json.ts'
 import { ClusterState } from './cluster-state.ts'
 import { overviewOf, type Overview } from './overview.ts'
-import { outageHeadline, groupTroubles } from './troubles.ts'
+import { outageHeadline, groupTroubles, quietHeadline } from './troubles.ts'
 
 const NOW_MS = 10_000_000
 const LIVE = TASK_WANTED | TASK_CURRENT
@@ -103,6 +103,24 @@ test('a finished migration or job is completed, and a service that Compose has s
 test('an update that keeps the image is not named after it', () => {
   const tasks = [task('shutdown', 0, 900), task('starting', LIVE, 600)]
   assert.match(health({ ...UPDATING, previousImage: 'web:2' }, tasks), /10 min \(updating\)$/)
+})
+
+test('the headline is no all-clear while a trouble is pending, a leader is new or a node is missing', () => {
+  const Cluster = {
+    Nodes: 2,
+    ReadyNodes: 2,
+    Managers: 1,
+    ReachableManagers: 1,
+    Services: 0,
+    RunningTasks: 0,
+    Leader: 'tern',
+  }
+  const headline = (changes: Partial<TroublesJson>): string =>
+    quietHeadline({ Role: 'manager', Cluster, Troubles: [], Omitted: 0, ...changes })
+  assert.equal(headline({}), 'Nothing needs attention')
+  assert.equal(headline({ Pending: [trouble('disk-full', 'node', 'tern')] }), 'Pending: disk-full of tern')
+  assert.equal(headline({ Incomplete: true }), 'No troubles found so far')
+  assert.equal(headline({ Cluster: { ...Cluster, ReadyNodes: 1 } }), 'Not all nodes answer')
 })
 
 test('routine operations are no faults', () => {

@@ -1,4 +1,4 @@
-import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { isAllClear, type TroubleJson, type TroublesJson } from '../../api/engine/trouble-json.ts'
 import type { Overview, ServiceSummary } from './overview.ts'
 import { counted, firstSentence } from './format.ts'
 
@@ -43,6 +43,15 @@ export function outageHeadline(troubleGroups: readonly TroubleGroup[]): string |
     ...(nodes > 0 ? [counted(nodes, 'node')] : []),
   ]
   return `${parts.join(' and ')} ${services + nodes === 1 ? 'is' : 'are'} down`
+}
+
+/** The headline while no line needs attention. */
+export function quietHeadline(status: TroublesJson): string {
+  const [pending] = status.Pending ?? []
+  if (pending !== undefined) return `Pending: ${pending.Title}`
+  if (status.Incomplete === true) return 'No troubles found so far'
+  // The page hides the trouble of a node that is ready again.
+  return isAllClear({ ...status, Troubles: [] }) ? 'Nothing needs attention' : 'Not all nodes answer'
 }
 
 function serviceGroup(summary: ServiceSummary): readonly TroubleGroup[] {

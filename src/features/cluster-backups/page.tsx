@@ -60,6 +60,9 @@ export function StackBackups({ stack }: OfStack): VNode {
         {value && !Plan && <Prose text={'Backups are off. "shoal backup enable FILE" turns them on.'} />}
         {Plan && protection && <Protection protection={protection} next={Plan.Next} />}
         {protection?.TestError && <p class="failure">{sentence(protection.TestError)}</p>}
+        {protection?.Untested.map(what => (
+          <p class="warning">Not tested: {what}</p>
+        ))}
         {Plan?.Problems.map(problem => (
           <p class="warning">{sentence(problem)}</p>
         ))}

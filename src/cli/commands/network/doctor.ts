@@ -28,7 +28,9 @@ export const NETWORK_DOCTOR = command({
 function describeDiagnosis({ Findings, Notes, Nodes, Networks }: NetworkDiagnosis): string {
   const checkedScope = `${count(Nodes, 'node')} and ${count(Networks, 'network')}`
   const notes = Notes.map(note => `Note: ${note}`)
-  if (Findings.length === 0) return [`Nothing is wrong with ${checkedScope}.`, ...notes].join('\n')
+  const verdict =
+    Nodes === 0 ? 'Nothing was checked: no node has such a network.' : `Nothing is wrong with ${checkedScope}.`
+  if (Findings.length === 0) return [verdict, ...notes].join('\n')
   return [
     `${count(Findings.length, 'problem')} found in a check of ${checkedScope}, the worst first:`,
     ...Findings.map((finding, at) => `\n${at + 1}. ${describeFinding(finding)}`),

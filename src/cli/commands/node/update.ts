@@ -15,6 +15,7 @@ import { reconnecting } from '../../up/connection.ts'
 import { readNode, updateNode } from './node-api.ts'
 
 const POLL_MS = 500
+const PROMOTION_TIMEOUT_MS = 60_000
 const ON_NODE_STATES: readonly string[] = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running']
 
 export const NODE_PROMOTE = changeRoleCommand('manager', ref => `Node ${ref} promoted to a manager in the swarm.`)
@@ -132,9 +133,24 @@ function changeRoleCommand(role: 'manager' | 'worker', messageOf: (ref: string) 
     run: async (context, { words }) =>
       forEach(context, words, async ref => {
         const node = await readNode(context, ref)
-        if (node.Spec?.Role === role) return `Node ${node.ID ?? ref} is already a ${role}.`
-        await updateNode(context, node, { ...node.Spec, Role: role })
-        return messageOf(ref)
+        const hadRole = node.Spec?.Role === role
+        if (!hadRole) await updateNode(context, node, { ...node.Spec, Role: role })
+        if (role === 'manager' && !node.ManagerStatus && !(await joinsManagers(context, node.ID ?? ref)))
+          return `Node ${ref} is to become a manager, but has not joined them yet. See "shoal network doctor".`
+        return hadRole ? `Node ${node.ID ?? ref} is already a ${role}.` : messageOf(ref)
       }),
   })
+}
+
+/** Waits for a promoted node to join the managers, unless it is down. Until then it does not count for their quorum. */
+async function joinsManagers(context: CliContext, nodeId: string): Promise<boolean> {
+  const { clock, signal } = context
+  const settledNode = async (): Promise<Node | false> => {
+    const node = await context.api().get(`/nodes/${nodeId}`)
+    return (node.ManagerStatus?.Reachability === 'reachable' || node.Status?.State === 'down') && node
+  }
+  const node = await reconnecting(context, async () =>
+    poll(settledNode, { clock, signal, intervalMs: POLL_MS, timeoutMs: PROMOTION_TIMEOUT_MS }),
+  )
+  return node?.ManagerStatus?.Reachability === 'reachable'
 }

@@ -19,14 +19,16 @@ export const SWARM_BACKUP = command({
     const stream = await context
       .api()
       .stream('POST', '/shoal/swarm/backup', { headers: passphraseHeader(passphrase), signal: context.signal })
+    let summary = ''
     await replaceFileFrom(file, stream, {
       sync: true,
       check: async path => {
-        print(context, await describeBackup(path, passphrase))
+        summary = await describeBackup(path, passphrase)
       },
     }).catch((error: unknown) => {
       throw withPath(error, file)
     })
+    print(context, summary)
   },
 })
 

@@ -1,9 +1,10 @@
-import { versionNeeded } from '../../../api/swarm/capability.ts'
+import { versionNeeded, versionSupports } from '../../../api/swarm/capability.ts'
 import { CLOSED_PORTS } from '../../../api/swarm/labels/closed-ports.ts'
 import { ENCRYPTED_NETWORKS, IMMUTABLE_SECRETS, INGRESS_SUBNET_ADD, KEYS_RENEWED } from '../../../api/swarm/defaults.ts'
 import { ALLOWED_POWERS, HOST_POWERS } from '../../../api/swarm/host/host-powers.ts'
 import { HTTP_INGRESS, HTTP_NODES } from '../../../api/swarm/http/ingress-settings.ts'
 import { EXPOSED_BY_DEFAULT } from '../../../api/swarm/http/traefik/exposure.ts'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -63,21 +64,36 @@ export const SWARM_UPDATE = command({
     const mayTakePorts = [HTTP_INGRESS, HTTP_NODES].some(name => Labels[name] !== before.Labels?.[name])
     if (mayTakePorts && Labels[HTTP_INGRESS] === 'true')
       await confirmPorts(context, await checkPorts(context, { SwarmLabels: Labels }), flags.yes)
+    const open = flags['closed-ports'] ? await nodesWithOpenPorts(context) : []
     await updateSwarm(context, swarm, {
       ...withSettings(before, flags),
       ...(given.has('autolock') ? { EncryptionConfig: { AutoLockManagers: flags.autolock } } : {}),
       Labels,
     }).catch(rethrowWithFlags)
     if (given.has('ingress-subnet-add')) await checkSubnetAdded(context)
-    print(context, 'Swarm updated.')
+    print(
+      context,
+      open.length === 0
+        ? 'Swarm updated.'
+        : `The settings are stored, but the ports stay open on ${someNames(open)}: ` +
+            `closing them needs ${versionNeeded('closed-ports')}.`,
+    )
     if (flags['encrypted-networks'])
       printError(
         context,
-        'The ingress network follows shortly. Other existing networks stay as they are until you create them again.',
+        'The ingress network follows once all nodes can encrypt it. ' +
+          'Other existing networks stay as they are until you create them again.',
       )
     if (flags.autolock && before.EncryptionConfig?.AutoLockManagers !== true) await printUnlockKey(context, false)
   },
 })
+
+/** The names of the nodes that are too old to close the cluster's ports. */
+async function nodesWithOpenPorts(context: CliContext): Promise<readonly string[]> {
+  return (await context.api().get('/nodes')).flatMap(({ Description: node }) =>
+    !node || versionSupports(node.Engine?.EngineVersion ?? '', 'closed-ports') ? [] : (node.Hostname ?? ''),
+  )
+}
 
 /** Detects an older leader, which stores the label instead of adding the subnet. Removes the label and throws. */
 async function checkSubnetAdded(context: CliContext): Promise<void> {

@@ -1,5 +1,9 @@
-import type { ClusterCountsJson, TroubleJson, TroublesJson } from '../../../api/engine/trouble-json.ts'
-import { AWAITING_RESTART } from '../../../api/swarm/status-messages.ts'
+import {
+  isAllClear,
+  type ClusterCountsJson,
+  type TroubleJson,
+  type TroublesJson,
+} from '../../../api/engine/trouble-json.ts'
 import { counted } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { printableLine } from '../../../base/text/printable.ts'
@@ -36,19 +40,18 @@ export const STATUS = command({
 })
 
 function describeStatus(status: TroublesJson, nowMs: number): string {
-  const { Role, Cluster, Stacks, Notes = [], Troubles, Omitted, Incomplete } = status
+  const { Role, Cluster, Stacks, Notes = [], Troubles, Pending = [], Omitted, Incomplete } = status
   const none = (Cluster ?? Stacks) === undefined ? 'No troubles on this host.' : 'No troubles.'
   const scope = Stacks === undefined ? ROLE_NOTES[Role] : `Your stacks: ${printableLine(Stacks.join(', '))}`
   const notes = [Cluster?.Note, Cluster?.BackupNote, ...Notes.map(({ Text }) => Text)]
   const isChecking = Incomplete === true && Cluster?.Leader !== ''
-  // A node without its daemon reports nothing, and may turn out to be lost.
-  const isCalm = Troubles.length === 0 && Cluster?.Note?.startsWith(AWAITING_RESTART) !== true
   return [
     Cluster === undefined ? scope : describeCluster(Cluster),
     ...notes.flatMap(note => (note === undefined ? [] : `Note: ${printableLine(note)}`)),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),
-    ...(isChecking ? [STILL_CHECKING_NOTE] : isCalm ? [none] : []),
+    ...(Troubles.length === 0 ? Pending.map(trouble => printableLine(`pending: ${titleWithAge(trouble, nowMs)}`)) : []),
+    ...(isChecking ? [STILL_CHECKING_NOTE] : isAllClear(status) ? [none] : []),
   ].join('\n\n')
 }
 
@@ -64,9 +67,15 @@ function describeCluster(counts: ClusterCountsJson): string {
   ].join('\n')
 }
 
-function describeTrouble({ Severity, Since, Title, Cause, Remedy, IsEvent }: TroubleJson, nowMs: number): string {
+function describeTrouble(trouble: TroubleJson, nowMs: number): string {
+  const { Severity, Cause, Remedy } = trouble
+  const lines = [`${Severity}: ${titleWithAge(trouble, nowMs)}`, `  Cause:  ${Cause}`, `  Remedy: ${Remedy}`]
+  return lines.map(printableLine).join('\n')
+}
+
+function titleWithAge({ Since, Title, IsEvent }: TroubleJson, nowMs: number): string {
   const ageMs = nowMs - Date.parse(Since)
   const age = humanDuration(ageMs).toLowerCase()
   const when = ageMs < AGE_MIN_MS ? '' : IsEvent ? ` (${age} ago)` : ` (for ${age})`
-  return [`${Severity}: ${Title}${when}`, `  Cause:  ${Cause}`, `  Remedy: ${Remedy}`].map(printableLine).join('\n')
+  return Title + when
 }

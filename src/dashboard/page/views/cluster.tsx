@@ -3,7 +3,7 @@ import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { foldRepeats } from '../../model/cluster-state.ts'
 import { isUpdating } from '../../model/health.ts'
 import { spareManagers, type NodeSummary } from '../../model/overview.ts'
-import { outageHeadline } from '../../model/troubles.ts'
+import { outageHeadline, quietHeadline } from '../../model/troubles.ts'
 import { counted, percent, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
@@ -30,13 +30,9 @@ export function ClusterView(): VNode {
     ({ node }) => node.state === 'ready' && (state.latest.get(`node:${node.id}`)?.[1] ?? 0) > BUSY_SHARE * node.cpus,
   )
   const starved = new Set([...busyNodes.map(({ node }) => node.name), ...notes.map(({ Subject }) => Subject.Name)])
-  const allClearTitle =
-    starved.size > 0
-      ? `Short of CPU: ${someNames([...starved])}`
-      : troubles.value?.Incomplete
-        ? 'No troubles found so far'
-        : 'Nothing needs attention'
-  const noTroublesTitle = isUnknown ? 'The present state is unknown' : troubles.value ? allClearTitle : 'Cluster'
+  const quietTitle =
+    troubles.value && (starved.size > 0 ? `Short of CPU: ${someNames([...starved])}` : quietHeadline(troubles.value))
+  const noTroublesTitle = isUnknown ? 'The present state is unknown' : (quietTitle ?? 'Cluster')
   const backupNote = troubles.value?.Cluster?.BackupNote
   const outage = outageHeadline(troubleGroups)
   const title =

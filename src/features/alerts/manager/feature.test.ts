@@ -317,6 +317,21 @@ test('a trouble that a new leader has found, but does not list yet, is not over'
   assert.deepEqual(world.told(), ['firing web'])
 })
 
+test("a node's full disk is not resolved while the node is down", async () => {
+  await using world = await createWorld('ops')
+  const setState = (state: 'down' | 'ready'): Promise<void> =>
+    world.store.update(tx =>
+      tx.update('node', { ...(tx.get('node', 'n1') ?? assert.fail()), status: make('NodeStatus', { state }) }),
+    )
+  await world.during(1, { ...WEB, kind: 'disk-full', subject: { type: 'node', id: 'n1', name: 'h1' } })
+  await setState('down')
+  await world.during(5)
+  assert.deepEqual(world.told(), ['firing h1'])
+  await setState('ready')
+  await world.during(1)
+  assert.deepEqual(world.told(), ['firing h1', 'resolved h1'])
+})
+
 test('the end of a trouble says when its service was removed', async () => {
   await using world = await createWorld('ops')
   await world.during(1, { ...WEB, subject: { type: 'service', id: 'gone', name: 'web' } })

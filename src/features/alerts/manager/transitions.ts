@@ -71,7 +71,7 @@ export function computeTransitions(
   for (const [id = '', { name, value }] of byId) {
     if (value.closedMs > 0) {
       if (room < 0 || nowMs >= value.closedMs + FLAP_WINDOW_MS) transitions.push({ name })
-    } else if (explained.has(id) || isFound(id) || isFollowStillFailing(value, list)) {
+    } else if (explained.has(id) || isFound(id) || isFollowStillFailing(value, list) || isUnobserved(view, value)) {
       if (value.goneSinceMs > 0) transitions.push({ name, alert: { ...value, goneSinceMs: 0 } })
     } else if (isComplete) {
       const transition = transitionWhenAbsent(view, value, nowMs)
@@ -90,6 +90,12 @@ function isFollowStillFailing({ trouble }: Alert, { troubles }: TroubleList): bo
     trouble?.kind === 'sync-failed' &&
     troubles.some(({ kind, subject }) => kind === trouble.kind && subject?.id === trouble.subject?.id)
   )
+}
+
+/** Whether the alert is about a node that is not ready. Its silence does not show that a full disk has room again. */
+function isUnobserved(view: StoreView, { trouble }: Alert): boolean {
+  const node = trouble?.subject?.type === 'node' ? view.get('node', trouble.subject.id) : undefined
+  return node !== undefined && node.status?.state !== 'ready'
 }
 
 function transitionWhenPresent(

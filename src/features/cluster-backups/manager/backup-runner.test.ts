@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
-import type { BackupOrder, RepositoryAnswer, RepositoryVerb } from '../../../api/generated/cluster-backups.ts'
+import type {
+  BackupOrder,
+  RepositoryAnswer,
+  RepositoryCall,
+  RepositoryVerb,
+} from '../../../api/generated/cluster-backups.ts'
 import type { StoreObject, Volume } from '../../../api/generated/objects.ts'
 import { CAPABILITY } from '../../../api/swarm/capability.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
@@ -10,9 +15,10 @@ import { createId } from '../../../base/ids.ts'
 import { FakeClock } from '../../../platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../platform/log/memory-logger.ts'
+import { TEST_LABEL } from '../model.ts'
 import { BackupRunner } from './backup-runner.ts'
 import { clusterBackupFindings } from './findings.ts'
-import { queueRun, RUN } from './records.ts'
+import { queueRun, resultsOf, RUN } from './records.ts'
 import { RepositoryLink } from './repository-link.ts'
 import { expiredIds } from './retention.ts'
 import { enableBackups } from './schedule.ts'
@@ -25,7 +31,7 @@ const SETTINGS = 'RESTIC_REPOSITORY=/backups\nRESTIC_PASSWORD=p\nSHOAL_STATE_KEY
 function stack(id: string): readonly Draft<StoreObject>[] {
   const description = { hostname: id, capability: CAPABILITY }
   return [
-    { node: { id, status: { state: 'ready' }, description } },
+    { node: { id, spec: { availability: 'active' }, status: { state: 'ready' }, description } },
     { service: { id, spec: { annotations: { name: `${id}_db`, labels: { [STACK_LABEL]: id } } } } },
     { volume: { id, nodeId: id, hostname: id, hasData: true, spec: { annotations: { name: id }, stack: id } } },
   ]
@@ -43,14 +49,15 @@ async function cluster({ schedule = '@yearly', hasDaemon = true } = {}) {
   const parts = { store, clock, random, nodeId: 'a', logger: new MemoryLogger(), managers: () => [] }
   const runner = new BackupRunner(parts, link)
   const answers: Partial<Record<RepositoryVerb, Partial<RepositoryAnswer> | 'hold'>> = { save: { ids: ['saved'] } }
-  const asked = new Map<string, RepositoryVerb>()
+  const asked = new Map<string, RepositoryCall>()
   let pending: readonly RepositoryVerb[] = []
   const end = new AbortController()
   const serve = async (): Promise<void> => {
     for await (const { calls } of link.watch(end.signal)) {
       pending = calls.map(({ verb }) => verb)
-      for (const { id, verb } of calls) {
-        asked.set(id, verb)
+      for (const call of calls) {
+        const { id, verb } = call
+        asked.set(id, call)
         if (answers[verb] !== 'hold') link.answer({ ...make('RepositoryAnswer', { id }), ...answers[verb] })
       }
     }
@@ -62,7 +69,8 @@ async function cluster({ schedule = '@yearly', hasDaemon = true } = {}) {
   const run = (id: string) => RUN.get(store.view(), id)?.value ?? assert.fail(id)
   return {
     ...{ clock, store, answers, volume, run },
-    verbs: () => [...asked.values()],
+    calls: () => [...asked.values()],
+    verbs: () => [...asked.values()].map(({ verb }) => verb),
     pending: () => pending,
     findings: (nowMs = clock.nowMs()) => clusterBackupFindings({ view: store.view(), nowMs, open: new Map() }),
     async start(order: Draft<BackupOrder>): Promise<string> {
@@ -168,6 +176,45 @@ test('a down node explains only the failure that it has caused, and its volume s
   assert.match(late.map(({ cause }) => cause).join(), /^Volume a on a was last saved .*,Volume b on b has never been/)
   assert(late.every(({ causedBy }) => causedBy === undefined))
 })
+
+test('a backup that lacks a volume is not called saved, and is a trouble until a complete one follows', async () => {
+  await using world = await cluster()
+  const titles = (): readonly string[] => world.findings().map(({ title }) => title)
+  const failed = await world.start({ stack: 'a' })
+  for (const _attempt of [1, 2]) await world.finish('a', 'the disk is full')
+  assert.deepEqual(world.run(failed).lines, ['Backup saved has only a part of the stack a (0 volumes, 0B)'])
+  await world.cancel(await world.start({ stack: 'a' }))
+  await world.start({ stack: 'b' })
+  await world.finish('b')
+  assert.deepEqual(titles(), ['The backup of a has failed'])
+  const complete = await world.start({ stack: 'a' })
+  await world.finish('a')
+  assert.deepEqual([world.run(complete).lines, titles()], [['Saved the stack a as backup saved (1 volume, 0B)'], []])
+})
+
+for (const [why, labels, replicas] of [
+  ['skips', { [TEST_LABEL]: 'false' }, 1],
+  ['has no replica of', {}, 0],
+] as const)
+  test(`a stack has not passed a test that ${why} its only service`, async () => {
+    await using world = await cluster()
+    const annotations = { name: 'c_web', labels: { ...labels, [STACK_LABEL]: 'c' } }
+    const spec = { annotations, replicated: { replicas }, task: { container: { image: 'web:1' } } }
+    await world.store.update(tx => tx.create('service', make('Service', { id: 'web', spec })))
+    await world.start({ stack: 'c' })
+    const { entry, manifest } = world.calls().find(({ verb }) => verb === 'save') ?? assert.fail()
+    Object.assign(world.answers, { list: { entries: [entry] }, load: { manifest } })
+    const id = await world.start({ action: 'test', stack: 'c' })
+    // The orchestrator's part: a rollout without tasks succeeds at once.
+    const rollout = make('Outcome', { state: 'succeeded' })
+    await world.store.update(tx => tx.list('service').forEach(service => tx.update('service', { ...service, rollout })))
+    await world.clock.advance(3_000)
+    const { lines, error } = world.run(id)
+    assert.deepEqual(
+      [lines[1], error, resultsOf(world.store.view(), 'c').testAtMs],
+      ['c: not tested: no service was started (0 volumes read)', '', 0],
+    )
+  })
 
 test('a scheduled test that has not ended after a day is reported', async () => {
   await using world = await cluster()

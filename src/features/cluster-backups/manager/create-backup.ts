@@ -102,8 +102,12 @@ export async function createBackup(
   })
   const content = `${counted(volumes.length - failures.length, 'volume')}, ${humanSize(entry.bytes, 3)}`
   const what = chosen === undefined ? 'the cluster' : `the stack${chosen.length > 1 ? 's' : ''} ${chosen.join(', ')}`
-  await run.tell(`Saved ${what} as backup ${shortId(id)} (${content})`, ...pauseAdvice(view, volumes))
   const lost = byStack.flatMap(([, services]) => imageFailures(view, services, missingImages))
+  const outcome =
+    failures.length + lost.length === 0
+      ? `Saved ${what} as backup ${shortId(id)}`
+      : `Backup ${shortId(id)} has only a part of ${what}`
+  await run.tell(`${outcome} (${content})`, ...pauseAdvice(view, volumes))
   return { id, failures: [...failures, ...lost], downNodeIds: lost.length > 0 ? [] : nodesToBlame(view, volumes) }
 }
 

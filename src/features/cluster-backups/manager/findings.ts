@@ -9,14 +9,15 @@ import {
 } from '../../../../manager/troubles/finding.ts'
 import { nodeOutageIds } from '../../../../manager/troubles/node-findings.ts'
 import { groupByCause, hasDataInUse, volumeSubject } from '../../../../manager/troubles/volume-findings.ts'
+import type { BackupRun } from '../../../api/generated/cluster-backups.ts'
 import { orReason } from '../../../api/swarm/labels/label-values.ts'
-import { safeError, sentence, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { safeError, sentence, someNames, troubleId } from '../../../api/swarm/trouble/new-trouble.ts'
 import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { KEEP_ALL, stackTitle, testStackOf } from '../model.ts'
-import { coveredVolumes } from './coverage.ts'
-import { backupPlanOf, openRuns, RESULTS, RUN } from './records.ts'
+import { coveredVolumes, servicesByStack } from './coverage.ts'
+import { backupPlanOf, openRuns, orderOf, RESULTS, RUN } from './records.ts'
 import { nextTime } from './schedule.ts'
 
 const OVERDUE_MS = 6 * HOUR_MS
@@ -72,6 +73,17 @@ export function clusterBackupFindings({ view, nowMs }: DetectionContext): readon
         'Once the cause is removed: "shoal backup create". ' +
         `If the key must not delete: "shoal backup enable --keep ${KEEP_ALL} FILE".`,
     })
+  for (const [stack, { error, endedAtMs }] of failedStackBackups(view))
+    findings.push({
+      ...backup,
+      key: `stack@${stack}`,
+      subject: { type: 'stack', id: stack, name: stack },
+      sinceMs: endedAtMs,
+      causedBy: [troubleId(backup.kind, backup.key)],
+      title: `The backup of ${stack} has failed`,
+      cause: safeError(error),
+      remedy: `Once the cause is removed: "shoal backup create ${stack}".`,
+    })
   for (const [stack, late] of groupBy(overdueVolumes(view, nowMs), each => each.stack))
     findings.push({
       ...backup,
@@ -101,6 +113,22 @@ export function clusterBackupFindings({ view, nowMs }: DetectionContext): readon
   if (cause !== undefined && plan.testsFailSinceMs > 0)
     findings.push({ ...test, title: 'The test of the backup has failed', figure, cause: safeError(cause) })
   return findings
+}
+
+/** The failed backups of single stacks that no complete one has followed. Their clients may be long gone. */
+function failedStackBackups(view: StoreView): ReadonlyMap<string, BackupRun> {
+  const ended = RUN.list(view)
+    .map(({ value }) => value)
+    .filter(run => orderOf(run).action === 'backup' && run.endedAtMs > 0 && !run.isCancelled)
+    .sort((a, b) => a.endedAtMs - b.endedAtMs)
+  const failed = new Map<string, BackupRun>()
+  for (const run of ended) {
+    const { stack, withStacks } = orderOf(run)
+    if (run.error !== '') failed.set(stack, run)
+    else if (stack === '') failed.clear()
+    else for (const saved of [stack, ...withStacks]) failed.delete(saved)
+  }
+  return new Map([...failed].filter(([stack]) => stack !== '' && servicesByStack(view).has(stack)))
 }
 
 /** The volumes that a scheduled backup should have saved hours ago, whatever has kept it from doing so. */

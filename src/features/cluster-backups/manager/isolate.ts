@@ -67,7 +67,7 @@ function isOverlay({ driver }: NetworkSpec): boolean {
   return (driver?.name || 'overlay') === 'overlay'
 }
 
-function isFinished({ finished }: StackCopy, spec: ServiceSpec): boolean {
+export function isFinished({ finished }: StackCopy, spec: ServiceSpec | undefined): boolean {
   return (finished.get(nameOf({ spec }))?.length ?? 0) > 0
 }
 

@@ -161,7 +161,7 @@ export function startCopy(tx: StoreTx, copy: StackCopy, nextId: () => string, no
     }
 }
 
-function servicesOfCopy(view: StoreView, { content }: StackCopy): readonly Service[] {
+export function servicesOfCopy(view: StoreView, { content }: StackCopy): readonly Service[] {
   return content.services.flatMap(spec => view.findByName('service', nameOf({ spec })) ?? [])
 }
 

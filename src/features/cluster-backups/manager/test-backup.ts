@@ -7,6 +7,7 @@ import { liveTasksOf } from '../../../../manager/store/groups/volume-group.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { BackupResults } from '../../../api/generated/cluster-backups.ts'
 import type { Service, Volume } from '../../../api/generated/objects.ts'
+import { stateOf } from '../../../api/swarm/task-state.ts'
 import { counted } from '../../../api/swarm/trouble/new-trouble.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../api/swarm/volume/volume-state.ts'
@@ -15,12 +16,12 @@ import { shortId, stackTitle, testStackName, testStackOf } from '../model.ts'
 import { servicesByStack, unpinnedImages } from './coverage.ts'
 import { imageFailures, pushedDigestsOf } from './create-backup.ts'
 import { downloadImages, importImages } from './import-state.ts'
-import { testCopy } from './isolate.ts'
+import { isFinished, testCopy } from './isolate.ts'
 import { chooseEntry, openManifest, type OpenBackup } from './manifest.ts'
 import { NodeMap } from './node-map.ts'
 import { backupError, backupPlanOf, RESULTS, resultsOf, updatePlan, updateResults } from './records.ts'
 import { RunContext } from './run-context.ts'
-import { awaitCopy, copyOfStack, startCopy, type StackCopy } from './stack-copy.ts'
+import { awaitCopy, copyOfStack, servicesOfCopy, startCopy, type StackCopy } from './stack-copy.ts'
 import { awaitCutover, placeVolumes, releaseVolumes, stageVolumes } from './stage-volumes.ts'
 
 /** Tests read the shares in turn. */
@@ -63,7 +64,7 @@ async function checkRepository(run: RunContext): Promise<OpenBackup> {
   return openManifest(repository, entry)
 }
 
-/** @returns whether the stack has passed */
+/** @returns false if the stack has failed */
 async function testStack(run: RunContext, backup: OpenBackup, stack: string): Promise<boolean> {
   const nodes = new NodeMap(backup.saved, run.view)
   const copy = testCopy(copyOfStack(backup, stack, nodes), testStackName(run.createId()))
@@ -84,6 +85,7 @@ async function testStack(run: RunContext, backup: OpenBackup, stack: string): Pr
     await awaitCutover(run, targets)
     await awaitCopy(run, copy)
   })
+  const started = countStarted(run.view, copy)
   await removeTests(run)
   const testError = failure.replaceAll(`${copy.name}_`, stack && `${stack}_`)
   const passed = {
@@ -92,22 +94,36 @@ async function testStack(run: RunContext, backup: OpenBackup, stack: string): Pr
   }
   await run.update(tx =>
     updateResults(tx, stack, {
-      testAtMs: run.nowMs,
+      // A test that has started nothing does not count, or the status would show it as passed.
+      testAtMs: testError === '' && started === 0 ? 0 : run.nowMs,
       testError,
       skipped: copy.skipped,
       ...(testError === '' && passed),
     }),
   )
-  const verdict =
-    testError === ''
-      ? `passed (${counted(copy.content.services.length, 'service')}, ${counted(copy.volumes.length, 'volume')})`
-      : `failed: ${testError}`
+  const volumes = counted(copy.volumes.length, 'volume')
+  const outcome =
+    started === 0
+      ? `not tested: no service was started (${volumes} read)`
+      : `passed (${counted(started, 'service')}, ${volumes})`
   await run.tell(
-    `${stackTitle(stack)}: ${verdict}`,
+    `${stackTitle(stack)}: ${testError === '' ? outcome : `failed: ${testError}`}`,
+    ...copy.volumes.flatMap(({ source, saved }) =>
+      saved.error && saved.snapshot ? `  from an earlier backup: volume ${source}` : [],
+    ),
     ...copy.skipped.map(service => `  not started: ${service}`),
     ...unpinnedImages(backup.saved, services).map(what => `  not in the backup: ${what}`),
   )
   return testError === ''
+}
+
+/** The services that have run a task. A job that had finished brings its tasks from the backup, and runs none. */
+function countStarted(view: StoreView, copy: StackCopy): number {
+  return servicesOfCopy(view, copy).filter(
+    service =>
+      !isFinished(copy, service.spec) &&
+      view.tasksOfService(service.id).some(task => ['running', 'complete'].includes(stateOf(task))),
+  ).length
 }
 
 /** An empty database is healthy too. */

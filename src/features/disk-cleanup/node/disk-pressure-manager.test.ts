@@ -66,6 +66,7 @@ function world(given: Partial<typeof EMPTY>, ...argv: readonly string[]) {
     state.cacheUsedMs = clock.nowMs()
   }
   return {
+    logger,
     disk,
     state,
     manager,
@@ -124,6 +125,7 @@ test('the states begin at their marks, and end two percent below', async () => {
   const states = []
   for (w.disk.others of [79, 80, 78, 94, 95, 93, 92, 77]) states.push((await w.pass(12_000))?.slice(13, 15))
   assert.deepEqual(states, [undefined, '80', '80', '80', '95', '95', '80', undefined])
+  assert.equal(JSON.stringify(w.logger.lines).match(/below its high mark again/g)?.length, 1)
   w.disk.inodes = 96
   assert.equal(await w.pass(12_000), 'has more than 95 % of its inodes in use')
   assert.equal(w.manager.pressure?.isNearlyFull, true)

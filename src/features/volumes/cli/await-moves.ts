@@ -48,17 +48,27 @@ async function showProgressUntil(
   }
 }
 
-/** Waits until the nodes have put moved or restored data in place, so that the user's next command finds it. */
+/**
+ * Waits until the nodes have put moved or restored data in place, so that the user's next command finds it.
+ * @returns whether they have
+ */
 export async function awaitDataInPlace(
   context: CliContext,
   isSelected: (volume: StickyVolumeJson) => boolean,
-): Promise<void> {
+): Promise<boolean> {
   const endMs = context.clock.monotonicMs() + INSTALL_TIMEOUT_MS
   const isInstalling = (volume: StickyVolumeJson): boolean => volume.Installing === true
   const isOver = (volumes: readonly StickyVolumeJson[]): boolean =>
     !volumes.some(isInstalling) || context.clock.monotonicMs() > endMs
-  for (const { Name, Node } of (await showProgressUntil(context, isSelected, isOver)).filter(isInstalling))
+  const awaited = (await showProgressUntil(context, isSelected, isOver)).filter(isAwaitingNode)
+  for (const { Name, Node } of awaited)
     context.stderr.write(`Warning: node ${Node} has not yet put the data of ${Name} in place; tasks wait for it\n`)
+  return awaited.length === 0
+}
+
+/** Whether the volume's node has yet to report its data in place, or is down and cannot. */
+function isAwaitingNode({ Installing, State }: StickyVolumeJson): boolean {
+  return Installing === true || State === 'away'
 }
 
 /** Waits a while for the tasks of moved volumes, since their pause ends only when they run again. */
@@ -132,10 +142,12 @@ function matchesAnyId(ids: readonly string[]): (volume: StickyVolumeJson) => boo
   return ({ ID }) => ids.includes(ID)
 }
 
-export function moveResultText({ Name, Node, Origin, Restarting }: StickyVolumeJson): string {
+export function moveResultText(volume: StickyVolumeJson): string {
+  const { Name, Node, Origin, Restarting } = volume
   const pause = Origin?.PauseMs ? `; its tasks were stopped for ${(Origin.PauseMs / 1000).toFixed(1)} s` : ''
   const end = Restarting ? '; its tasks are still starting' : pause
-  return `${Name} is on node ${Node}${Origin === undefined ? '' : `: ${Origin.Message}`}${end}`
+  const place = isAwaitingNode(volume) ? `${Name} waits for node ${Node}` : `${Name} is on node ${Node}`
+  return `${place}${Origin === undefined ? '' : `: ${Origin.Message}`}${end}`
 }
 
 function transferError(message: string): ShoalError {

@@ -49,11 +49,11 @@ export const VOLUME_RESTORE = command({
       body = { ...body, Backup: plan.Backup.ID }
     }
     const plan = await post(body)
-    if (!flags.detach) {
-      await waitForRestore(context, name, plan.JobID)
-      await awaitDataInPlace(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name))
-    }
-    const verb = flags.detach ? 'Restoring' : 'Restored'
+    if (!flags.detach) await waitForRestore(context, name, plan.JobID)
+    const isInPlace =
+      !flags.detach &&
+      (await awaitDataInPlace(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name)))
+    const verb = isInPlace ? 'Restored' : 'Restoring'
     print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describeBackup(plan)}`)
   },
 })

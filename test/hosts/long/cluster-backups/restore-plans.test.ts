@@ -109,6 +109,7 @@ test("a named backup outlives a volume's own retention, a lost image stops nothi
   const said = await app.run(`backup restore --backup ${id} ../app.env`, 1)
   t.diagnostic(said)
   assert.match(said, /newer, and not used: the volume's own backup[^]*app_index has no data, so its services wait/)
+  assert.doesNotMatch(said, /^Restored app/m)
   for (const job of ['mail', 'once']) assert(said.includes(`service ${job}: had failed, and was not run again`))
   assert.equal(await app.run('exec app_db.1 cat /d/f'), 'good')
   assert.doesNotMatch(await app.run('ps --all'), /app_search|mail|once/)

@@ -54,7 +54,11 @@ test('what would stop new machines is found before the first is created, with an
     [['tern', 'puffin'], /"puffin" that Shoal did not create/],
   ] as const
   for (const [args, message] of refused)
-    for (const check of [[], ['--check']]) assert.match(await add(...args, ...check).said, message)
+    for (const check of [[], ['--check']]) {
+      const refusal = await add(...args, ...check).said
+      assert.match(refusal, message)
+      assert.doesNotMatch(refusal, /Nothing is in the way/)
+    }
   const said = await add('--check', '--count', '2').said
   assert.match(
     said,

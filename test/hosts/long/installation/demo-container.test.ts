@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { CURRENT_DOCKER } from '../../../support/current-docker.ts'
@@ -58,6 +59,19 @@ test('the demo runs in a container, publishes its dashboard, and its printed com
     START_MS,
     async () => (await sh('docker ps -aq; docker volume ls -q')) === '' || undefined,
   )
+})
+
+test('the demo is not called gone while one of its cgroups is left', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-stop-'))
+  const env = { LAB: 'shoalstop', LAB_DIR: folder }
+  const stop = async (before: string) => run('bash', ['-ec', `${before}; bash deploy/bin/stop.sh`], { env })
+  // rmdir fails as it does for a cgroup whose process hangs in the kernel.
+  writeFileSync(join(folder, 'rmdir'), '#!/bin/sh\nexit 1\n', { mode: 0o755 })
+  const cgroup = 'root=/sys/fs/cgroup; [ ! -d $root/pids ] || root=$root/pids; mkdir -p $root/shoalstop-lab'
+  const stuck = await stop(`${cgroup}; PATH=${folder}:$PATH`)
+  assert.match((await stop('true')).stdout, /^The cluster is gone/)
+  assert.deepEqual([stuck.status, stuck.stdout], [1, ''])
+  assert.match(stuck.stderr, /cgroups are left[^]*shoalstop-lab/)
 })
 
 test('the demo refuses to start on another computer', async () => {
