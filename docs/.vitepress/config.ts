@@ -13,13 +13,16 @@ const sitePath = (file: string): string => file.replace(/^docs\//, '').replace(/
 /** The table of contents of docs/index.md. */
 function sidebar(): DefaultTheme.SidebarItem[] {
   const [, contents = ''] = readFileSync(`${ROOT}docs/index.md`, 'utf8').split('## Contents')
-  const parts = [...contents.matchAll(/\*\*(\w+)\*\*([^*]+)/g)].map(([, text, links = '']) => ({
-    text,
-    items: [...links.matchAll(/\[(.+?)\]\((.+?)\)/g)].map(([, text, file = '']) => ({
-      text,
-      link: `/${sitePath(posix.join('docs', file))}`,
-    })),
-  }))
+  const parts = contents
+    .split('\n### ')
+    .slice(1)
+    .map(part => ({
+      text: part.slice(0, part.indexOf('\n')),
+      items: [...part.matchAll(/\[([^\]]+)\]\((.+?)\)/g)].map(([, text, file = '']) => ({
+        text,
+        link: `/${sitePath(posix.join('docs', file))}`,
+      })),
+    }))
   return [{ text: 'What is Shoal?', link: '/' }, ...parts]
 }
 
@@ -57,7 +60,7 @@ export default defineConfig({
   description: 'Run containers on one host or many, with the docker command and Compose files',
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   srcDir: '..',
-  srcExclude: ['README.md', '{bundle,deploy,test}/**'],
+  srcExclude: ['README.md', '{bundle,test}/**', 'deploy/!(examples)/**'],
   rewrites: sitePath,
   outDir: '../dist/site',
   cacheDir: '../dist/site-cache',

@@ -49,7 +49,7 @@ test('each page is in the table of contents', () => {
 test("only the pages about upgrades and formats speak of Shoal's earlier versions", () => {
   assert.deepEqual(
     PAGES.filter(path => /(?<![\d.])0\.[12]\.0(?!\.?\d)/.test(read(path))),
-    ['docs/guide/upgrade.md'],
+    ['docs/reference/versions.md'],
   )
 })
 
@@ -80,7 +80,9 @@ test('the commands that the pages show exist, with their long flags', async () =
         // These two parse their flags themselves.
         if (found.kind === 'group' || ['daemon', 'demo'].includes(found.name)) continue
         const known = { ...GLOBAL_FLAGS, ...(await found.entry.load()).flags }
-        for (const [flag] of line.matchAll(/(?<= --)[a-z-]+/g)) if (!(flag in known)) wrong.push(`${path}: ${line}`)
+        // What follows the container of an `exec` belongs to another program.
+        const own = line.replace(/( exec (?:-\S+ )*\S+).*/, '$1')
+        for (const [flag] of own.matchAll(/(?<= --)[a-z-]+/g)) if (!(flag in known)) wrong.push(`${path}: ${line}`)
       } catch {
         wrong.push(`${path}: ${line}`)
       }

@@ -11,7 +11,8 @@ const WORDS: Readonly<Record<Verdict, string>> = {
 export function keyTable(): string {
   const rows: { readonly keys: string[]; readonly answer: string }[] = []
   for (const [key, { verdict, note }] of KEY_RULES) {
-    const answer = `${WORDS[verdict]} | ${note}`
+    const needsUp = verdict === 'refused' && note.includes('deploy with `shoal up`')
+    const answer = `${needsUp ? 'only with `shoal up`' : WORDS[verdict]} | ${note}`
     const last = rows.at(-1)
     if (last?.answer === answer && last.keys.length < ROW_KEYS_MAX) last.keys.push(key)
     else rows.push({ keys: [key], answer })

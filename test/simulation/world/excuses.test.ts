@@ -9,3 +9,10 @@ test('an excuse must quote the exceptions of its own guarantee', () => {
   assert.throws(() => isExcused('KeepsServing', promise), /lacks/)
   assert.throws(() => isAsPromised('KeepsServing', exception), /lacks/)
 })
+
+test("an excuse may quote its guarantee's further exceptions in the reference", () => {
+  const exception = { 'Previews are not listed': true }
+  assert.ok(isExcused('StatusIsTrue', exception))
+  assert.throws(() => isExcused('AlertsOnce', exception), /lacks/)
+  assert.throws(() => isAsPromised('StatusIsTrue', exception), /lacks/)
+})

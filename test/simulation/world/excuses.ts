@@ -4,12 +4,19 @@ import { readFileSync } from 'node:fs'
 
 type Cases = Readonly<Record<string, boolean | undefined>>
 
-const PAGE = new URL('../../../../docs/guide/guarantees.md', import.meta.url)
-/** By the name of its invariant: what a guarantee promises, and its exceptions. */
+/** The sections of a page about the guarantees, by their heading. */
+function sectionsOf(folder: string): ReadonlyMap<string | undefined, string> {
+  const page = readFileSync(new URL(`../../../../docs/${folder}/guarantees.md`, import.meta.url), 'utf8')
+  return new Map(page.split('\n## ').map(section => [section.split('\n')[0], section.replace(/\s+/g, ' ')]))
+}
+
+const FURTHER_EXCEPTIONS = sectionsOf('reference')
+/** By the name of its invariant: what a guarantee promises, and its exceptions in the guide and in the reference. */
 const GUARANTEES = new Map(
-  readFileSync(PAGE, 'utf8')
-    .split('\n## ')
-    .map(section => [/<!-- (\w+) -->/.exec(section)?.[1], section.replace(/\s+/g, ' ').split('**Exceptions.**')]),
+  [...sectionsOf('guide')].map(([heading, section]) => {
+    const [promise, exceptions = ''] = section.split('**Exceptions.**')
+    return [/<!-- (\w+) -->/.exec(section)?.[1], [promise, `${exceptions} ${FURTHER_EXCEPTIONS.get(heading) ?? ''}`]]
+  }),
 )
 
 /**

@@ -11,7 +11,7 @@ import { cancelRuns, followRun, runFailed } from './follow-run.ts'
 
 export const BACKUP_CREATE = command({
   usage: '[OPTIONS] [STACK]',
-  note: 'A backup that you create displaces no scheduled one.',
+  note: 'Such a backup does not count against the scheduled ones that are kept.',
   examples: ['shoal backup create', 'shoal backup create shop'],
   words: [0, 1],
   flags: { cancel: toggle("End the stack's running backups instead, or without STACK all") },
@@ -50,7 +50,7 @@ export const BACKUP_RESTORE = command({
     cancel: toggle('End running restores instead; a stack that has switched stays restored'),
     'dry-run': toggle('Only show what would be restored'),
     stack: text('Restore only this stack, also a removed one'),
-    trial: toggle('Rehearse: no routes, published ports, way out, schedules, alerts or backups'),
+    trial: toggle('Rehearse: no routes, published ports, outbound network, schedules, alerts or backups'),
     yes: toggle('Replace services and data without asking', { short: 'y' }),
   },
   run: async (context, { words: [file], flags }) => {

@@ -84,7 +84,7 @@ async function restoreCluster(run: RunContext, restore: PreparedRestore): Promis
   const addresses = run.view.list('node').flatMap(({ status }) => status?.addr || [])
   await run.tell(
     isTrial
-      ? 'This is a trial, without routes, published ports or a way out. ' +
+      ? 'This is a trial, without routes, published ports or outbound network. ' +
           'Use "shoal port-forward" and "shoal exec" to look at it.'
       : 'Backups, alerts and followed stacks are on again. ' +
           `Point your DNS records at the new hosts: ${someNames(addresses)}`,

@@ -76,6 +76,8 @@ export function transferText({ To, Phase, Progress }: VolumeTransferJson): strin
   const { Pass, Bytes, TotalBytes, BytesPerSecond } = Progress
   if (Pass > 1) return `copying changes to ${To} (pass ${Pass}): ${humanSize(Bytes, 3)}`
   const leftMs = (1000 * (TotalBytes - Bytes)) / BytesPerSecond
-  const left = leftMs > 0 && leftMs < Infinity ? `, ${humanDuration(leftMs).toLowerCase()} left` : ''
+  // The rate of the first bytes is mostly the time to connect.
+  const isKnown = Bytes >= TotalBytes / 100 && leftMs > 0 && leftMs < Infinity
+  const left = isKnown ? `, ${humanDuration(leftMs).toLowerCase()} left` : ''
   return `copying to ${To}: ${humanSize(Bytes, 3)} of ${humanSize(TotalBytes, 3)}${left}`
 }

@@ -1,6 +1,6 @@
 /** PostgreSQL and restic are real. The first cluster is tern and gannet, and both lose their power for good. */
 import { join } from 'node:path'
-import { KnownMachines } from '../../../../src/machine/known-machines.ts'
+import { eventually } from '../../../support/until.ts'
 import { importImages } from './reader/images.ts'
 import { testPage } from './reader/reader.ts'
 
@@ -23,13 +23,9 @@ configs: { schema: { content: create table votes (id serial primary key); } }
 
 testPage('backups', { hosts: 3, managers: 0 }, async reader => {
   const { lab } = reader
-  async function saveContext(name: string, host: number): Promise<void> {
-    const id = await lab.ok(host, 'info', '--format', '{{.Swarm.Cluster.ID}}')
-    await new KnownMachines(reader.environment).saveCluster({ name, id, url: `unix://${lab.socket(host)}` })
-  }
   await importImages(lab, [1, 2, 3], { python: 'python:3.13-slim', postgres: 'postgres:17' })
   await lab.form(2, 1)
-  await saveContext('swarm', 1)
+  await reader.saveContext('swarm', 1)
   reader.save('compose.yaml', STACK)
   reader.save('db-password', 'sesame')
   await reader.ok('docker context use swarm && docker node update --availability pause tern && shoal up')
@@ -37,21 +33,22 @@ testPage('backups', { hosts: 3, managers: 0 }, async reader => {
   await reader.ok(`shoal exec shop_db.1 psql -U postgres -c 'insert into votes default values'`)
   return {
     standIns: { 's3:https://s3.example.com/backups/shop': join(lab.folder, 'backups') },
-    failing: ['volume status'],
     repeated: ['exec shop_db'],
     before: {
-      'volume status': async () => {
+      'restore --force': async () => {
         await reader.ok('shoal service update --detach --constraint-add node.hostname==gannet shop_db')
         await lab.lab('reboot', '2')
+        const isDown = async (): Promise<true | undefined> =>
+          (await reader.run('shoal volume status shop_data')).stdout.includes('has been down since') || undefined
+        await eventually('gannet is down', 120_000, isDown, 1000)
+        await reader.ok('shoal service update --detach --constraint-rm node.hostname==gannet shop_db')
       },
-      'restore --force': async () =>
-        reader.ok('shoal service update --detach --constraint-rm node.hostname==gannet shop_db'),
     },
     instead: {
       'shoal machine add': async () => {
         await lab.lab('reboot', '1')
         await lab.ok(3, 'swarm', 'init', '--advertise-addr', '10.99.0.3')
-        await saveContext('rescue', 3)
+        await reader.saveContext('rescue', 3)
         return ''
       },
     },

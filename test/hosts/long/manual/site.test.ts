@@ -58,6 +58,15 @@ test('each link and picture leads to a file and a heading of the site, and nothi
   assert.deepEqual(broken, [])
 })
 
+test('the sidebar has each page of the guide and the reference', () => {
+  const [sidebar = ''] = /<aside class="VPSidebar[^]*?<\/aside>/.exec(readFileSync(fileOf(new URL(site)), 'utf8')) ?? []
+  const paths = pages.map(({ pathname }) => pathname).filter(path => /\/(guide|reference)\//.test(path))
+  assert.deepEqual(
+    paths.filter(path => !sidebar.includes(`href="${path}"`)),
+    [],
+  )
+})
+
 test("the search has an answer among its first three results for the questions of other projects' users", async () => {
   await using visitor = await Visitor.open(browser, site)
   const { page } = visitor

@@ -108,7 +108,7 @@ export class AlertObserver implements Observer {
   leftover(): string | undefined {
     const isFirst = ({ id }: Trouble): boolean =>
       !isExcused('AlertsOnce', {
-        'A problem that keeps coming back is resolved after ten minutes or more':
+        'A trouble that keeps coming back is resolved after ten minutes or more':
           this.#flapping.has(id) || this.told.filter(each => each.id === id).length !== 1,
       })
     const open = [...this.#open.values()].find(trouble => trouble.subject?.type === 'service' && isFirst(trouble))
@@ -125,7 +125,7 @@ export class AlertObserver implements Observer {
       if (!this.#hasCause(trouble) && this.#world.isCalm()) this.#violate(`routine work has sent "${trouble.title}"`)
       const mayRepeat = isExcused('AlertsOnce', {
         'Both sides of a partition may report the lost quorum': trouble.kind === 'quorum-lost',
-        "A channel that was down gets only each problem's latest state": this.#world.mentions('channel outage'),
+        "A channel that was down gets only each trouble's latest state": this.#world.mentions('channel outage'),
       })
       if (change === 'firing' && this.#open.has(trouble.id) && !mayRepeat)
         this.#violate(`"${trouble.title}" is sent twice`)

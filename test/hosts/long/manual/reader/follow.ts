@@ -32,6 +32,8 @@ export interface Directions {
   readonly repeated?: readonly string[]
   /** What happens before a command first runs, such as the loss of a host. */
   readonly before?: Readonly<Record<string, () => Promise<unknown>>>
+  /** Checks what the page leaves behind. */
+  readonly after?: () => Promise<unknown>
   /** Commands that the test runs its own way, such as those that never end. Each returns what was printed. */
   readonly instead?: Readonly<Record<string, (command: CommandStep) => Promise<string>>>
 }
@@ -50,7 +52,7 @@ const VARYING = [
   /Leader|Reachable/g,
 ]
 
-export const readPage = (name: string): string => readFileSync(`docs/guide/${name}.md`, 'utf8')
+export const readPage = (name: string, folder = 'docs/guide'): string => readFileSync(`${folder}/${name}.md`, 'utf8')
 
 export async function follow(page: string, terminal: Terminal, directions: Directions = {}): Promise<void> {
   const { standIns = {}, failing = [], repeated = [], before = {}, instead = {} } = directions
@@ -75,6 +77,7 @@ export async function follow(page: string, terminal: Terminal, directions: Direc
     else assert(isRight, report)
     if (!isRight) differing.push(step.line)
   }
+  await directions.after?.()
   assert.deepEqual(differing, [])
 }
 

@@ -7,6 +7,7 @@ import { run, type Lab } from '../../../../support/lab.ts'
 
 const PYTHON = join(homedir(), '.cache/shoal/python-bookworm')
 const PYTHON_PACKAGES = ['python3.11-minimal', 'libpython3.11-minimal', 'libpython3.11-stdlib', 'python3-psycopg2']
+const NEXT_POSTGRES = join(homedir(), '.cache/shoal/postgres-trixie')
 const SCRIPTS = 'test/hosts/long/manual/reader'
 
 interface Names {
@@ -18,6 +19,32 @@ interface Names {
 export async function importImages(lab: Lab, hosts: readonly number[], names: Names): Promise<void> {
   const images = await makeImages(lab.folder, names)
   for (const host of hosts) for (const words of images) await lab.ok(host, 'import', ...words)
+}
+
+/**
+ * Gives a host two major versions of PostgreSQL with the official images' folders. postgres:17 has the host's own
+ * version, 15, and postgres:18 has version 17, the newest of a stable Debian.
+ */
+export async function importTwoMajors(lab: Lab, host: number): Promise<void> {
+  await unpackDebianPackages(NEXT_POSTGRES, 'trixie', ['postgresql-17', 'gosu'], { withDependencies: true })
+  const images = [
+    { name: 'postgres:17', root: '/', major: '15', volume: '/var/lib/postgresql/data', data: '' },
+    { name: 'postgres:18', root: NEXT_POSTGRES, major: '17', volume: '/var/lib/postgresql', data: '/18/docker' },
+  ]
+  for (const { name, root, major, volume, data } of images) {
+    const tar = join(lab.folder, `postgres-${major}.tar`)
+    const made = await run('bash', [join(SCRIPTS, 'make-postgres.sh'), root, major, NEXT_POSTGRES, tar])
+    assert.equal(made.status, 0, made.stderr)
+    const changes = [
+      'ENTRYPOINT ["docker-entrypoint.sh"]',
+      'CMD ["postgres"]',
+      'STOPSIGNAL SIGINT',
+      'EXPOSE 5432',
+      `VOLUME ${volume}`,
+      `ENV PGDATA=${volume}${data} PATH=/bin:/usr/lib/postgresql/${major}/bin`,
+    ]
+    await lab.ok(host, 'import', ...changes.flatMap(change => ['-c', change]), tar, name)
+  }
 }
 
 /** Writes both root file systems into a folder. @returns the arguments of `import` for each */

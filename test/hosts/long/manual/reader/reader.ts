@@ -24,6 +24,8 @@ const IMAGES = { python: 'python:3.13-slim', postgres: 'postgres:17' }
 const COMMAND_MS = 240_000
 
 export interface Setting {
+  /** Of the page. Default: docs/guide. */
+  readonly folder?: string
   /** Of tern, gannet and puffin. Default: 1. */
   readonly hosts?: number
   /** Default: 1. With 0 the hosts form no cluster. */
@@ -36,8 +38,9 @@ export interface Setting {
 
 /** The test of a guide page. `prepare` sets up what the page assumes, and says what differs from it. */
 export function testPage(name: string, setting: Setting, prepare?: (reader: Reader) => Promise<Directions>): void {
-  test(`docs/guide/${name}.md works as written`, async () => {
-    const page = readPage(name)
+  const { folder = 'docs/guide' } = setting
+  test(`${folder}/${name}.md works as written`, async () => {
+    const page = readPage(name, folder)
     await using reader = await Reader.start(name, page, setting)
     await follow(page, reader, await prepare?.(reader))
   })
@@ -141,6 +144,12 @@ export class Reader implements Terminal, AsyncDisposable {
     await this.lab.start(host, ...this.#flags)
   }
 
+  /** Saves the context of a manager's cluster, as `shoal machine` does. */
+  async saveContext(name: string, host: number): Promise<void> {
+    const id = await this.lab.ok(host, 'info', '--format', '{{.Swarm.Cluster.ID}}')
+    await new KnownMachines(this.environment).saveCluster({ name, id, url: `unix://${this.lab.socket(host)}` })
+  }
+
   /** Stops a server when the test ends. */
   own<T extends AsyncDisposable | Disposable>(server: T): T {
     this.#owned.unshift(server)
@@ -184,8 +193,7 @@ export class Reader implements Terminal, AsyncDisposable {
     if (Object.values(IMAGES).some(image => page.includes(image))) await importImages(lab, hosts, IMAGES)
     if (managers === 0) return
     await lab.form(count, managers)
-    const id = await lab.ok(1, 'info', '--format', '{{.Swarm.Cluster.ID}}')
-    await new KnownMachines(this.environment).saveCluster({ name: 'swarm', id, url: `unix://${lab.socket(1)}` })
+    await this.saveContext('swarm', 1)
     await this.ok('docker context use swarm')
   }
 }

@@ -1,11 +1,10 @@
-/** NFS and SMB need kernel modules, so test/hosts/machines/shared-storage.test.ts covers them. */
 import { join } from 'node:path'
 import { buildCsiPlugin } from '../../../support/csi-plugin.ts'
 import { DebianRegistry } from '../../../support/debian-registry.ts'
 import { buildStorePlugin } from '../../../support/store-plugin.ts'
 import { OUTSIDE, testPage } from './reader/reader.ts'
 
-testPage('shared-storage', {}, async reader => {
+testPage('storage-plugins', { folder: 'docs/reference' }, async reader => {
   const { lab } = reader
   reader.own(await DebianRegistry.start(lab, OUTSIDE, { address: `10.99.0.${OUTSIDE}`, port: 80 }))
   const plugins = {
