@@ -73,6 +73,19 @@ test('the loop works all keys at the start in one log entry, and changed keys la
   assert.deepEqual(versions(store), { a: 7, b: 7, c: 7 })
 })
 
+test('the loop does not work a service whose version alone was raised', async () => {
+  const { clock, store, seven, loop } = await setUp('a')
+  await using _ = loop
+  loop.start()
+  await clock.advance(0)
+  const decisions = seven.decided.length
+  await store.update(tx => {
+    for (const s of tx.list('service')) tx.update('service', s)
+  })
+  await clock.advance(0)
+  assert.equal(seven.decided.length, decisions)
+})
+
 test('the loop works a key again at the time that its decision asks for', async () => {
   const { clock, store, loop } = await setUp('later')
   await using _ = loop

@@ -84,7 +84,7 @@ export class ReconcileLoop implements AsyncDisposable {
 
   #addChanged(commit: StoreCommit): void {
     if (commit.changes === 'all') for (const key of this.#reconciler.keys(commit.view)) this.#queue.add(key)
-    else
+    else if (commit.isVersionOnly !== true)
       for (const change of commit.changes)
         for (const key of this.#reconciler.keysOf(change, commit.view)) this.#queue.add(key)
   }

@@ -245,13 +245,23 @@ test('an update without a change raises the version, and keeps the previous spec
   })
   const wider = serviceSpec({ replicated: { replicas: 3 } })
   await control.update(updateOf(stored(store), wider), SIGNAL)
-  assert.equal(confirmed, 0, 'the write shows that this manager leads')
   const before = stored(store)
   const { object } = await control.update(updateOf(before, wider), SIGNAL)
   assert.deepEqual(object?.service, { ...before, meta: { ...before.meta, version: (before.meta?.version ?? 0) + 1 } })
-  assert.equal(confirmed, 1)
+  assert.equal(confirmed, 0, 'the writes show that this manager leads')
   await control.update({ ...updateOf(stored(store)), rollback: true }, SIGNAL)
   assert.equal(stored(store).spec?.replicated?.replicas, 1)
+})
+
+test('pausing a paused update writes nothing, so the manager confirms that it still leads', async () => {
+  let confirmed = 0
+  const paused = { service: { id: 's1', spec: serviceSpec(), updateStatus: { state: 'paused' as const } } }
+  const { control, store } = await setUp([paused], undefined, async () => {
+    confirmed += 1
+  })
+  const { version } = store.view()
+  await control.update({ ...updateOf(stored(store)), pauseUpdate: true }, SIGNAL)
+  assert.deepEqual([store.view().version, confirmed], [version, 1])
 })
 
 test('an update without a change begins a paused update again', async () => {

@@ -137,8 +137,8 @@ export class ControlService {
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
     checkTarget(this.#deps.store.view(), request.deployer, request.kind, request.id)
     const { id, isChanged } = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
-    // Without a change there may be no write to show that this manager still leads.
-    if (!isChanged) await this.#deps.confirmRead(signal)
+    // Any other update is a write, whose commit has shown that this manager still leads.
+    if (!isChanged && request.pauseUpdate !== undefined) await this.#deps.confirmRead(signal)
     const object = this.#stored(request.kind, id)
     const changed = isChanged ? object.service : undefined
     const { kind, rotation, deployer } = request

@@ -23,8 +23,9 @@ const SPEC_BYTES_MAX = 1.5 * 1024 * 1024
  * @throws ShoalError `invalid-spec`
  */
 export function refuseImpossible(spec: ServiceSpec, before?: ServiceSpec): void {
-  const known = before === undefined ? [] : impossible(before)
-  const reason = impossible(spec).find(each => !known.includes(each))
+  const reasons = impossible(spec)
+  const known = before === undefined || reasons.length === 0 ? [] : impossible(before)
+  const reason = reasons.find(each => !known.includes(each))
   if (reason !== undefined) throw invalidSpec(reason)
 }
 

@@ -38,6 +38,7 @@ export class NetworkTableCache {
    */
   observe(commit: StoreCommit): readonly string[] {
     this.#view = commit.view
+    if (commit.isVersionOnly === true) return []
     if (commit.changes !== 'all') return commit.changes.flatMap(change => this.#touchedBy(change))
     return [...new Set([...this.#shared.keys(), ...commit.view.list('network').map(network => network.id)])]
   }

@@ -132,6 +132,8 @@ export type StoreChange = {
 export interface StoreCommit {
   readonly view: StoreView
   readonly changes: readonly StoreChange[] | 'all'
+  /** The entry only raised the versions of services, as an unchanged `docker stack deploy` does. */
+  readonly isVersionOnly?: boolean
 }
 
 /** The changes of one log entry, the same on every manager. atMs: the proposer's time. */

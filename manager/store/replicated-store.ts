@@ -3,11 +3,20 @@ import type { RaftMember } from '../../src/api/generated/raft.ts'
 import type { Cancellation } from '../../src/base/async/abort.ts'
 import { channelUntil, type Channel } from '../../src/base/async/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 import type { KvStore } from '../../src/base/storage.ts'
 import type { AdmissionHooks } from './admission-hooks.ts'
 import { applyProposal } from './apply-proposal.ts'
 import { ChangeHistory } from './change-history.ts'
-import type { ObjectKind, ObjectStore, StoreChanges, StoreCommit, StoreTx, StoreView } from './object-store.ts'
+import type {
+  ObjectKind,
+  ObjectStore,
+  StoreChange,
+  StoreChanges,
+  StoreCommit,
+  StoreTx,
+  StoreView,
+} from './object-store.ts'
 import { ProposalAssembler } from './proposal-assembler.ts'
 import type { ProposalDraft, Proposer } from './proposer.ts'
 import { RecentRequests, requestText } from './recent-requests.ts'
@@ -171,7 +180,11 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
     this.#state = applied.state
     this.#persister?.add(index, applied.changes, requests)
     this.#history.add({ version: index, atMs: proposal.proposedAtMs, changes: applied.changes })
-    this.#publish({ view: applied.state, changes: applied.changes })
+    this.#publish({
+      view: applied.state,
+      changes: applied.changes,
+      isVersionOnly: applied.changes.every(isSameService),
+    })
   }
 
   /** The present state as encoded SnapshotRecords: a header, then objects. Later changes are not included. */
@@ -241,4 +254,8 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
       }
     })
   }
+}
+
+function isSameService({ kind, action, object, old }: StoreChange): boolean {
+  return kind === 'service' && action === 'update' && isSameData({ ...object, meta: old?.meta }, old)
 }
