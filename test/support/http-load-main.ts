@@ -3,6 +3,7 @@
  * ones, then prints what it saw as HttpReport: http-load-main.js PER_SECOND NEW_PORT KEPT_PORT ADDRESS…
  */
 import { Agent, get } from 'node:http'
+import type { Socket } from 'node:net'
 import { text as textOf } from 'node:stream/consumers'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -30,6 +31,8 @@ const UNDER_WAY_MAX = 50
 const KEPT_OF_EACH = 4
 const [perSecond = '', newPort = '', keptPort = '', ...hosts] = process.argv.slice(2)
 const agent = new Agent({ keepAlive: true, maxSockets: KEPT_OF_EACH, scheduling: 'fifo' })
+/** Sockets that have had a response. Node's `reusedSocket` is false for a request that had to queue for one. */
+const usedSockets = new WeakSet<Socket>()
 const delay = monitorEventLoopDelay({ resolution: 10 })
 const answers: Record<string, number> = {}
 const failures: string[] = []
@@ -47,6 +50,7 @@ async function ask(host: string, pool: Agent | false): Promise<string> {
     const port = pool === false ? newPort : keptPort
     const request = get({ host, port, agent: pool, timeout: PATIENCE_MS }, response => {
       hasAnswer = true
+      usedSockets.add(response.socket)
       textOf(response).then(text => resolve(text.trim()), reject)
     })
     request
@@ -56,7 +60,7 @@ async function ask(host: string, pool: Agent | false): Promise<string> {
       })
       .on('error', error => {
         const isClosed = ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '')
-        if (!request.reusedSocket || hasAnswer || !isClosed) return reject(error)
+        if (request.socket === null || !usedSockets.has(request.socket) || hasAnswer || !isClosed) return reject(error)
         seen.renewed++
         ask(host, pool).then(resolve, reject)
       })
