@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { connect } from 'node:net'
 import { test } from 'node:test'
 import { HELD_REQUESTS_MAX, HOLD_MS } from '../../../src/api/swarm/http/held-requests.ts'
 import { backendNamesOf } from '../../../src/features/ingress/node/proxy/route-groups.ts'
+import { SharedConfigCollector } from '../../../src/features/ingress/node/proxy/rule-helpers.ts'
 import { EchoTask, LoopbackProxy, stateOf, writeConfig } from '../../support/loopback-proxy.ts'
 import { eventually } from '../../support/until.ts'
 
@@ -17,7 +19,8 @@ async function startHolding(task: EchoTask, holdMs = HOLD_MS): Promise<LoopbackP
 }
 
 async function untilHeld(proxy: LoopbackProxy, count: number): Promise<void> {
-  const isHeld = async () => (await proxy.control('show stat')).includes(`relay-http,FRONTEND,,,${count},`) || undefined
+  const isHeld = async () =>
+    new RegExp(`conn_cur=${count}\\b`).test(await proxy.control('show table held-requests')) || undefined
   await eventually(`${count} requests are held`, 30_000, isHeld, 20)
 }
 
@@ -40,15 +43,14 @@ test('requests get 503 at the deadline', async () => {
 test('requests beyond the limit get 503 at once, and the held ones when the replacement fails', async () => {
   await using task = await EchoTask.start('new')
   await using proxy = await startHolding(task)
-  const surplus = 50
-  let answered = 0
-  const send = (length: number) => Array.from({ length }, async () => proxy.statusOf(URL).finally(() => answered++))
-  // HAProxy counts a connection before it reads the request, so which ones a burst pushes over the limit is chance.
-  const early = send(HELD_REQUESTS_MAX / 2)
-  await untilHeld(proxy, early.length)
-  const answers = [...early, ...send(HELD_REQUESTS_MAX / 2 + surplus)]
-  await eventually('the surplus is refused', 30_000, async () => answered >= surplus || undefined, 200)
-  assert.equal(await Promise.race([...early, Promise.resolve('held')]), 'held')
+  // A busy proxy has such connections to its relay. HAProxy pads an abstract address.
+  const address = new SharedConfigCollector(proxy.folder).socket('relay-http').replace('abns@', '\0')
+  const unread = connect(address.padEnd(108, '\0')).on('error', () => {})
+  await once(unread, 'connect')
+  const answers = Array.from({ length: HELD_REQUESTS_MAX }, async () => proxy.statusOf(URL))
+  await untilHeld(proxy, HELD_REQUESTS_MAX)
+  assert.equal(await proxy.statusOf(URL), 503)
+  assert.equal(await Promise.race([...answers, Promise.resolve('held')]), 'held')
   await proxy.control(`del map ${proxy.folder}/relay.map ${BACKEND}`)
   assert.deepEqual(new Set(await Promise.all(answers)), new Set([503]))
 })

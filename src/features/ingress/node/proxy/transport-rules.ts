@@ -26,6 +26,8 @@ const RELAY_SERVER = 'relay'
 /** An address that refuses connections, so that a route without tasks gets the usual 503. */
 const DEAD_END = '127.0.0.1/1'
 const IS_HELD = '{ var(txn.task) -m beg hold/ }'
+/** Counts the held requests. The relay's connections are more: some are unread yet, or were given up for a retry. */
+const HELD_TABLE = 'held-requests'
 const PROTOCOLS: readonly HttpRoute['protocol'][] = ['http', 'h2c', 'https']
 
 /** Frontend setting that passes the route and SNI to the relay in the PROXY protocol header. */
@@ -91,9 +93,10 @@ function findTaskRules(shared: SharedConfigCollector): readonly string[] {
   return [
     `http-request set-var(txn.route) "fc_pp_unique_id,field(1,' ')"`,
     lookUp,
+    `http-request track-sc0 int(0) table ${HELD_TABLE} if ${IS_HELD}`,
     // HAProxy 3 evaluates a rule's condition again whenever its script resumes, so the count is taken once.
-    'http-request set-var(txn.connections) fe_conn',
-    `http-request lua.hold ${HOLD_MS} if ${IS_HELD} { var(txn.connections) -m int le ${HELD_REQUESTS_MAX} }`,
+    'http-request set-var(txn.held) sc0_conn_cur',
+    `http-request lua.hold ${HOLD_MS} if ${IS_HELD} { var(txn.held) -m int le ${HELD_REQUESTS_MAX} }`,
     `${lookUp} if ${IS_HELD}`,
     `http-request allow if ${IS_HELD} { stopping }`,
     `http-request set-var(txn.task) str(${DEAD_END}) if ${IS_HELD}`,
@@ -108,7 +111,7 @@ export function relaySections(
   threads: string,
 ): readonly string[] {
   const all = [...PROTOCOLS.map(protocol => ({ protocol })), ...upstreams]
-  return [...new Map(all.map(each => [relayName(each), each])).values()].flatMap(upstream => [
+  const relays = [...new Map(all.map(each => [relayName(each), each])).values()].flatMap(upstream => [
     `listen ${relayName(upstream)}`,
     ...[
       `bind ${shared.socket(relayName(upstream))} ${threads} accept-proxy`,
@@ -130,6 +133,7 @@ export function relaySections(
       `server task 0.0.0.0:0${protocolOptions(upstream)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
     ].map(line => `  ${line}`),
   ])
+  return [`backend ${HELD_TABLE}`, '  stick-table type integer size 1 store conn_cur', ...relays]
 }
 
 /** The map file that gives, for each backend, the task to which the relay connects, or until when it holds requests. */
