@@ -17,6 +17,7 @@ const TEXTS = {
 
   // Task statuses, plans and BuildKit's results have no field for a code.
   noSuitableNode: /^no suitable node/,
+  noNodeForGlobalService: /^no active node meets its constraints$/,
   unhealthy: /unhealthy|keeps failing its health check|health check keeps failing/,
   startFailed: /^starting container failed/,
   ulimitRefused: /setrlimit `RLIMIT_(\w+)`/,

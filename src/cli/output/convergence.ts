@@ -3,7 +3,15 @@ import { ShoalError } from '../../base/errors.ts'
 import { printable, printableLine } from '../../base/text/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
-import { endedBefore, heldStatus, heldText, pauseAdvice, progressOf } from '../service/service-progress.ts'
+import {
+  endedBefore,
+  heldStatus,
+  heldText,
+  pauseAdvice,
+  progressOf,
+  type ServiceFailure,
+  type ServiceProgress,
+} from '../service/service-progress.ts'
 import { withoutSeconds } from './live-lines.ts'
 
 const POLL_MS = 200
@@ -37,7 +45,7 @@ export async function waitForConvergence(
     )
     const { name, done, wanted, note, isDone } = current
     const nowMs = clock.monotonicMs()
-    const failure = failures.check(current, nowMs)
+    const failure = failures.check(current, nowMs) ?? failureWithoutTasks(service, current)
     if (failure?.isFinal === true) {
       const { reason } = await withCause(context, service, failure)
       const text = `service ${name}: ${reason}; see: shoal service ps --no-trunc ${name}${pauseAdvice(service)}`
@@ -52,7 +60,9 @@ export async function waitForConvergence(
       stableSinceMs ??= nowMs
       const leftMs = monitorMs(service) - (nowMs - stableSinceMs)
       // Docker and older managers store no outcome, and an unchanged service has only an old one.
-      if (wasRunning ? service.Rollout?.State === 'succeeded' : leftMs <= 0) break
+      const isStable = wasRunning ? service.Rollout?.State === 'succeeded' : leftMs <= 0
+      if (isStable && current.hasNoTask === true) return progress.endAloud(count, `No node runs the service ${name}`)
+      if (isStable) break
       progress.show(
         `${count}; verifying for ${Math.max(1, Math.ceil(leftMs / 1000))} more seconds that tasks are stable`,
       )
@@ -75,6 +85,12 @@ async function readService(context: CliContext, id: string): Promise<readonly [S
     throw new ShoalError('not-found', 'no-such-object', `service ${id} was removed while waiting for its tasks`)
   const ofService = JSON.stringify({ service: [id], '_up-to-date': ['true'] })
   return [service, await api.get('/tasks', { filters: ofService })]
+}
+
+/** A global service wants no task on a node where one has failed for good, so only its rollout tells of that. */
+function failureWithoutTasks({ Rollout }: Service, { hasNoTask }: ServiceProgress): ServiceFailure | undefined {
+  if (hasNoTask !== true || Rollout?.State !== 'failed') return undefined
+  return { reason: Rollout.Reason ?? '', afterMs: 0, isFinal: true }
 }
 
 function monitorMs(service: Service): number {

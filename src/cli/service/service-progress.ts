@@ -40,6 +40,8 @@ export interface ServiceProgress {
   readonly isPaused?: boolean
   /** All of the service's tasks have run to completion. */
   readonly isCompleted?: boolean
+  /** The service is global, and no node has a task of it to run. */
+  readonly hasNoTask?: boolean
   /** The current failure. It is reported only after it has lasted for its `afterMs`. */
   readonly failure?: ServiceFailure
 }
@@ -87,6 +89,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: St
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
   const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForMonitor(message) ? message : '')
   const isCompleted = isDone && done > 0 && live.length === 0
+  const hasNoTask = wanted === 0 && done === 0 && needsNodes(service)
   const common = {
     name,
     done,
@@ -94,6 +97,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: St
     isDone,
     note,
     ...(isCompleted && { isCompleted }),
+    ...(hasNoTask && { hasNoTask }),
     ...(isPaused && { isPaused }),
     ...(isHeld && { isHeld }),
   }
@@ -267,6 +271,11 @@ function isOfThisRun(service: Service, task: Task): boolean {
 function mustComplete({ Spec }: Service): boolean {
   const { ReplicatedJob, GlobalJob } = Spec?.Mode ?? {}
   return (ReplicatedJob != null || GlobalJob != null) && Spec?.Labels?.['swarm.cronjob.enable'] === undefined
+}
+
+/** Whether the service is global, and is meant to have tasks now. A scheduled one has none between its runs. */
+function needsNodes({ Spec }: Service): boolean {
+  return (Spec?.Mode?.Global ?? Spec?.Mode?.GlobalJob) != null && Spec?.Labels?.['swarm.cronjob.enable'] === undefined
 }
 
 function hasCompletedAsIntended(service: Service, task: Task): boolean {

@@ -340,7 +340,7 @@ function monitorMs(services: readonly Service[]): number {
 /** A large stack gets a total, and lines only for the services that are not done. */
 export function progressLines(all: readonly ServiceProgress[], monitorLeftMs: number): readonly string[] {
   if (all.length <= LISTED_SERVICES_MAX) return all.map(service => progressLine(service, monitorLeftMs))
-  const pending = all.filter(({ isDone, isHeld }) => !isDone || isHeld)
+  const pending = all.filter(({ isDone, isHeld, hasNoTask }) => !isDone || isHeld || hasNoTask)
   const total = {
     name: 'Services',
     done: all.length - pending.length,
@@ -352,7 +352,7 @@ export function progressLines(all: readonly ServiceProgress[], monitorLeftMs: nu
 }
 
 function progressLine(
-  { name, done, wanted, note, isDone, isHeld, isCompleted }: ServiceProgress,
+  { name, done, wanted, note, isDone, isHeld, isCompleted, hasNoTask }: ServiceProgress,
   monitorLeftMs: number,
 ): string {
   const count = `${name}: ${Math.min(done, wanted)} of ${wanted}`
@@ -361,7 +361,7 @@ function progressLine(
   if (!isDone) return `${count}${note === '' ? '' : ` (${note})`}`
   return monitorLeftMs > 0 && monitorLeftMs < Infinity
     ? `${count}, monitored for ${Math.round(monitorLeftMs / 1000)} more seconds`
-    : `${count}, done`
+    : `${count}, ${hasNoTask === true ? 'no node runs it' : 'done'}`
 }
 
 /**

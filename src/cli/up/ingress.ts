@@ -183,7 +183,7 @@ async function useAuthority(context: CliContext, authority: string, wasOn: boole
   const before = swarm.Spec?.Labels ?? {}
   if (labels.every(([name, value]) => before[name] === value)) return
   await updateSwarm(context, swarm, { ...swarm.Spec, Labels: { ...before, ...Object.fromEntries(labels) } })
-  print(context, wasOn ? `The whole cluster now gets its certificates from ${authority}` : 'Turned the HTTP ingress on')
+  print(context, wasOn ? `The whole cluster now orders certificates from ${authority}` : 'Turned the HTTP ingress on')
 }
 
 /** Waits, with a timeout, for the first certificates of these services, and returns the ingress status. */

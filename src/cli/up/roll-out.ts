@@ -3,6 +3,7 @@ import type { RolloutReport, StackPlan, StackRequest } from '../../api/engine/st
 import { IMAGE_UPDATES, revisionCause, ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { hasText } from '../../client/error-text.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import {
   announceBackup,
@@ -78,6 +79,8 @@ export interface Outcome extends WatchResult {
   readonly orphans: readonly string[]
   /** The paths of the writable folders whose changes were not sent. */
   readonly unsent?: readonly string[]
+  /** The names of the global services whose constraints no active node meets. */
+  readonly unplaced?: readonly string[]
   readonly revision: number
   /** The revision was waited for, so what is stored for it is news. */
   readonly isWatched?: boolean
@@ -112,6 +115,7 @@ export async function rollOut(
     services: serviceNames(request),
     orphans: options.prune ? [] : orphansOf(request, withoutUnselected(state, options)),
     unsent,
+    unplaced: unplacedServices(plan),
     paused: [],
   }
   if (options.isDryRun || !options.wait) return outcome
@@ -240,6 +244,12 @@ function assertUnselectedNotPruned({ Changes }: StackPlan, { unselected }: RollO
   if (lost === undefined) return
   const message = `--prune would remove ${lost.Name}, which the file still has: upgrade the managers, or deploy it too`
   throw new ShoalError('not-implemented', 'managers-outdated', message)
+}
+
+function unplacedServices({ Changes }: StackPlan): readonly string[] {
+  return Changes.flatMap(({ Name, Problems = [] }) =>
+    Problems.some(problem => hasText(problem, 'noNodeForGlobalService')) ? Name : [],
+  )
 }
 
 function withoutUnselected({ services }: StackState, { unselected }: RollOutOptions): StackState['services'] {

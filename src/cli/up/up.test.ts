@@ -188,5 +188,7 @@ test('an unchanged stack is up to date only if no update is open and its service
     Spec: { Name: 'web', TaskTemplate: { RestartPolicy: { Condition: 'on-failure' } } },
   } as const
   assert.equal(textFor(exited, true), 'is up to date')
+  assert.equal(textFor(exited), 'is deployed, but web runs 0 of 1 tasks')
+  assert.equal(textFor({ ...exited, ServiceStatus: { ...short.ServiceStatus, CompletedTasks: 1 } }), 'is up to date')
   assert.equal(textFor(exited, true, ['web']), 'is deployed, but web runs 0 of 1 tasks')
 })

@@ -555,8 +555,13 @@ async function readResult(
   ])
   const hasRoutes = ingress.Routes.some(({ Service }) => names.includes(Service))
   const hasPorts = services.some(({ Spec, Endpoint }) => names.includes(Spec?.Name ?? '') && Endpoint?.Ports?.length)
-  if ((!hasRoutes && !hasPorts) || (flags.detach && !isIdle))
-    return { services, ingress, seen: stored, isObserved: false }
+  if (flags.detach && !isIdle) return { services, ingress, isObserved: false }
+  if (!hasRoutes && !hasPorts) {
+    // A node that is down may still have the old version. A cluster of one node saves that request.
+    const mayHaveAbsentNodes = stored === undefined && start.info.Swarm?.Nodes !== 1
+    const seen = mayHaveAbsentNodes ? await readAddresses(context, stack, { Services: names }) : stored
+    return { services, ingress, seen, isObserved: false }
+  }
 
   const isPatient = !flags.detach && paused.length === 0
   const seen = stored?.Report?.IsFinal ? stored : await observeNow(context, stack, names, { isPatient })
@@ -576,7 +581,7 @@ function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): bool
  * @param servers names of the services that have an address, and so are not meant to exit
  */
 export function stateText(
-  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services' | 'unsent'>,
+  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services' | 'unsent' | 'unplaced'>,
   all: readonly Service[],
   {
     hasWaited,
@@ -596,15 +601,18 @@ export function stateText(
   if (!hasWaited && updates.some(state => ['updating', 'rollback_started'].includes(state)))
     return { text: 'is being deployed' }
   const replicaShortfalls = services.flatMap(({ Spec, ServiceStatus }) => {
-    const { RunningTasks: running = 0, DesiredTasks: desired = 0 } = ServiceStatus ?? {}
+    const { RunningTasks: running = 0, DesiredTasks: desired = 0, CompletedTasks: completed = 0 } = ServiceStatus ?? {}
     const isJob = Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null
     const mayExit = ['none', 'on-failure'].includes(Spec?.TaskTemplate?.RestartPolicy?.Condition ?? '')
-    const isOneShot = isJob || (mayExit && !servers.includes(Spec?.Name ?? ''))
+    // The wait fails for a task that has crashed. Without a wait, only the count tells that from a finished one.
+    const hasFinished = hasWaited || running + completed >= desired
+    const isOneShot = isJob || (mayExit && hasFinished && !servers.includes(Spec?.Name ?? ''))
     return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : []
   })
   const faults = [...replicaShortfalls, ...(seen?.Report?.Fault ? [faultText(seen.Report.Fault)] : [])]
   if (faults.length > 0) return { text: `is deployed, but ${faults.join(', ')}`, isDown: true }
-  const doubts = [...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
+  const unplaced = (outcome.unplaced ?? []).map(name => `no active node meets the constraints of ${name}`)
+  const doubts = [...unplaced, ...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
   if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
   if (outcome.unsent?.length) return { text: `is up, without the changes of ${outcome.unsent.join(', ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }

@@ -36,6 +36,7 @@ export type IngressRouteState =
   /** Ready, and shows its maintenance page. */
   | 'maintenance'
   | 'off'
+  /** Nodes keep the route closed, or no node serves the ingress. */
   | 'closed'
   | 'conflict'
   /** The route is being moved between two services, and the other service serves it now. */

@@ -55,7 +55,7 @@ async function proxyOf(host: number): Promise<string> {
 }
 
 test('a manager of 0.1.0 is checked without requests, and has no log', async () => {
-  await untilSaid('check', 0, /hint: no request was made: this manager runs Shoal 0\.1\.0/, /Nothing is wrong/)
+  await untilSaid('check', 0, /hint: no request was made: this manager runs Shoal 0\.1\.0/, /No route was checked/)
   await untilSaid('logs', 1, /this manager runs Shoal 0\.1\.0/)
 })
 

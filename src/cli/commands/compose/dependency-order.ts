@@ -1,9 +1,9 @@
 /** Stops, removes and restarts services in the order of their `depends_on`. */
-import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import type { Node, Service, ServiceSpec, Task } from '../../../api/engine/swarm-json.ts'
 import { firstToStop } from '../../../api/swarm/labels/depends-on.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { print, printError } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { getService } from '../../service/service-api.ts'
 import { stackFilter } from '../../stack/stack-services.ts'
 import { watchStack } from '../../stack/watch-stack.ts'
@@ -73,9 +73,12 @@ export async function stopInOrder(
       // A deployer may not list nodes.
       api.get('/nodes').catch(ignoring('permission-denied')),
     ])
-    const down = new Set(nodes.filter(({ Status }) => Status?.State === 'down').map(({ ID }) => ID))
-    const stopping = new Set(tasks.filter(({ NodeID }) => !down.has(NodeID)).map(({ ServiceID }) => ServiceID))
-    left = left.filter(service => !stopRequested.has(service) || stopping.has(service.ID))
+    const down = nodes.filter(({ Status }) => Status?.State === 'down')
+    const isLost = ({ NodeID }: Task): boolean => down.some(({ ID }) => ID === NodeID)
+    const stopping = new Set(tasks.filter(task => !isLost(task)).map(({ ServiceID }) => ServiceID))
+    const stopped = left.filter(service => stopRequested.has(service) && !stopping.has(service.ID))
+    for (const service of stopped) warnOfLostTasks(context, service, tasks, down)
+    left = left.filter(service => !stopped.includes(service))
     return left.length === 0
   }
   const pollOptions = { clock: context.clock, signal: context.signal, intervalMs: POLL_MS }
@@ -83,6 +86,13 @@ export async function stopInOrder(
   const names = left.filter(service => stopRequested.has(service)).map(({ Spec }) => Spec?.Name)
   if (names.length > 0) printError(context, `Waiting for ${names.join(', ')} to stop, for up to stop_grace_period`)
   await poll(advance, pollOptions)
+}
+
+function warnOfLostTasks(context: CliContext, service: Service, tasks: readonly Task[], down: readonly Node[]): void {
+  const running = tasks.filter(({ ServiceID, Status }) => ServiceID === service.ID && Status?.State === 'running')
+  for (const { ID, Description } of down)
+    if (running.some(({ NodeID }) => NodeID === ID))
+      printError(context, `${Description?.Hostname ?? ID} is down, and may still run ${service.Spec?.Name}`)
 }
 
 function ignoring(kind: ShoalError['kind']): (error: unknown) => undefined {

@@ -59,7 +59,7 @@ function StackEditor({ stack }: { readonly stack: string }): VNode {
   const deploy = async (PlanID: string): Promise<void> => {
     await refuseWhileJobRuns(session, name.trim())
     const { Name, Revision } = await post<StackDeployed>('', { PlanID, OnFailure: 'rollback' })
-    showNotice(`deployed ${Name} as revision ${Revision}`)
+    showNotice(`deploying ${Name} as revision ${Revision}`)
     setEdited(undefined)
     location.hash = linkTo('stack', Name)
   }

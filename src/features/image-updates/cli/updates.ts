@@ -1,3 +1,4 @@
+import type { Service } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print, printError } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
@@ -14,7 +15,9 @@ export const SERVICE_UPDATES = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const services = await context.api().get('/shoal/image-updates')
+    const api = context.api()
+    const [services, deployed] = await Promise.all([api.get('/shoal/image-updates'), api.get('/services')])
+    const updates = new Map(deployed.map(({ ID, UpdateStatus }) => [ID, UpdateStatus]))
     const nowMs = context.clock.nowMs()
     const rows = services
       .toSorted((a, b) => a.Service.localeCompare(b.Service))
@@ -24,7 +27,7 @@ export const SERVICE_UPDATES = command({
         DueAt: each.DueAt ?? '',
         WaitsFor: each.WaitsFor ?? '',
         Newer: shortenDigest(each.Offered[0]?.Image ?? '').replace(/^[^@]*:(?=[^:]*@)/, ''),
-        State: formatUpdateState(each, nowMs),
+        State: formatUpdateState(each, updates.get(each.ServiceID), nowMs),
         Checked: each.CheckedAt === undefined ? 'not yet' : `${humanDuration(nowMs - Date.parse(each.CheckedAt))} ago`,
       }))
     const columns = [
@@ -42,13 +45,18 @@ export const SERVICE_UPDATES = command({
 })
 
 function formatUpdateState(
-  { Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateStatusJson,
+  { Image, Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateStatusJson,
+  update: Service['UpdateStatus'],
   nowMs: number,
 ): string {
   if (DueAt !== undefined) return `due in ${humanDuration(Math.max(0, Date.parse(DueAt) - nowMs)).toLowerCase()}`
   if (Problem !== undefined) return 'stuck'
   if (Offered.length > 0) return 'available'
+  if (update?.State?.endsWith('paused') === true) return 'update paused'
+  if (update?.State?.endsWith('completed') === false) return 'updating'
   if (CheckedAt === undefined) return 'unknown'
+  // Without a digest, the tasks may run an image that the tag had left before the first check.
+  if (!Image.includes('@')) return 'no change seen'
   return Skipped.length > 0 ? `up to date, ${Skipped.length} skipped` : 'up to date'
 }
 

@@ -27,7 +27,9 @@ interface World {
   readonly running?: number
 }
 
-function ingressOf({ labels = ON, services, certificates = [], nodes = [], running = 1 }: World): IngressStatus {
+const READY: Draft<Node> = { status: { state: 'ready' } }
+
+function ingressOf({ labels = ON, services, certificates = [], nodes = [READY], running = 1 }: World): IngressStatus {
   const objects = {
     cluster: make('Cluster', { spec: { annotations: { name: 'default', labels } } }),
     services,
@@ -159,7 +161,19 @@ test('a node that cannot serve is a problem of all names, unless it is down', ()
     State: 'ready',
     Problem: 'install the package haproxy',
   })
-  assert.deepEqual(ingressOf({ services: [], nodes: [nodeOf('down')] }).Problems, [])
+  assert.deepEqual(ingressOf({ services: [], nodes: [nodeOf('down'), READY] }).Problems, [])
+})
+
+test('a route is not ready while no node serves the ingress', () => {
+  const services = [app('app.example.test', { 'shoal.http.tls': 'off' })]
+  const down: Draft<Node> = { status: { state: 'down' } }
+  const broken: Draft<Node> = { ...READY, description: { hostname: 'h2', httpProblem: 'no HAProxy' } }
+  assert.deepEqual(stateOf({ services, nodes: [down] }), ['closed', 'error: every node of the HTTP ingress is down'])
+  assert.deepEqual(stateOf({ services, nodes: [down, broken] }), [
+    'closed',
+    'error: node h2 does not serve: no HAProxy',
+  ])
+  assert.equal(stateOf({ services, nodes: [down, broken, READY] })[0], 'ready')
 })
 
 const ROUTER = {

@@ -41,15 +41,20 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): IngressSt
   const { routes, problems } = routesAndProblems(objects, state)
   const ingressNodes = nodes.map(nodeToJson)
   const faults = nodeNamesByFault(nodes, problems)
+  const upNodes = ingressNodes.filter(({ State }) => State !== 'down')
+  const isServed = upNodes.some(({ Problem }) => Problem === '')
   return {
     IsOn: isOn,
     Authority: acme.directory,
-    Routes: routes.map(route => (isRouteClosedByNodes(route, faults) ? { ...route, State: 'closed' } : route)),
+    Routes: routes.map(route =>
+      isRouteClosedByNodes(route, faults, isServed) ? { ...route, State: 'closed' } : route,
+    ),
     Certificates: certificates.map(certificate => certificateToJson(certificate, nowMs)),
     Nodes: ingressNodes,
     Problems: [
       ...(isOn ? ingressNodes.flatMap(nodeProblem) : [INGRESS_OFF_PROBLEM]),
       ...(nodes.length === 0 ? noNodeProblem(cluster) : []),
+      ...(isOn && nodes.length > 0 && upNodes.length === 0 ? [ALL_NODES_DOWN_PROBLEM] : []),
       ...problems,
       ...[...faults].map(([fault, names]) => nodeFaultToProblem(fault, names, routes)),
     ],
@@ -60,6 +65,12 @@ const INGRESS_OFF_PROBLEM: IngressProblem = {
   Level: 'error',
   Message: 'the HTTP ingress is off',
   Remedy: 'turn it on with "shoal swarm update --http-ingress true", with --acme-directory letsencrypt for HTTPS',
+}
+
+const ALL_NODES_DOWN_PROBLEM: IngressProblem = {
+  Level: 'error',
+  Message: 'every node of the HTTP ingress is down',
+  Remedy: 'start one, or choose other nodes: shoal swarm update --http-nodes LABEL',
 }
 
 function noNodeProblem(cluster: Cluster | undefined): readonly IngressProblem[] {
@@ -213,10 +224,10 @@ function nodeFaultToProblem(fault: string, names: readonly string[], routes: rea
   }
 }
 
-function isRouteClosedByNodes(route: IngressRoute, faults: ReadonlyMap<string, unknown>): boolean {
+function isRouteClosedByNodes(route: IngressRoute, faults: ReadonlyMap<string, unknown>, isServed: boolean): boolean {
   return (
     ['ready', 'maintenance'].includes(route.State) &&
-    [...faults.keys()].some(fault => fault.includes(`${routeKey(route)} is closed`))
+    (!isServed || [...faults.keys()].some(fault => fault.includes(`${routeKey(route)} is closed`)))
   )
 }
 

@@ -31,3 +31,17 @@ test('viewers see routes and problems, but no text that quotes a label, a node o
   assert.deepEqual(statusFor('viewer').Routes, statusFor('admin').Routes)
   assert.equal(statusFor('viewer').Problems.length, statusFor('admin').Problems.length)
 })
+
+test("a deployer's check fails while the ingress is off, or a node does not serve it", () => {
+  const problemsOf = (isOn: boolean, httpProblem: string): readonly string[] => {
+    const cluster = make('Cluster', { spec: { annotations: { labels: { [HTTP_INGRESS]: String(isOn) } } } })
+    const nodes = [make('Node', { status: { state: 'ready' }, description: { httpProblem } })]
+    const caller = { role: 'deployer', stacks: ['shop'], via: 'tcp', name: () => '' } as const
+    const { Problems } = diagnosableStatus({ caller }, { cluster, nodes, services: [], statuses: [], secrets: [] }, 0)
+    return Problems.map(({ Level, Message }) => `${Level}: ${Message}`)
+  }
+  const notServed = ['error: the HTTP ingress is off, or a node does not serve it']
+  assert.deepEqual(problemsOf(true, ''), [])
+  assert.deepEqual(problemsOf(false, ''), notServed)
+  assert.deepEqual(problemsOf(true, 'a route of another stack'), notServed)
+})

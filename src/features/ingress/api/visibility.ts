@@ -12,6 +12,11 @@ interface Request {
 }
 
 const ASK_ADMIN = 'an admin sees the details with "shoal ingress check"'
+const NOT_SERVED_PROBLEM: IngressProblem = {
+  Level: 'error',
+  Message: 'the HTTP ingress is off, or a node does not serve it',
+  Remedy: ASK_ADMIN,
+}
 
 /** Whether the caller sees labels and visitors' addresses. */
 export function isAdmin({ caller }: Request): boolean {
@@ -74,9 +79,12 @@ function checkableByDeployer(ingress: IngressStatus, objects: IngressObjects, sc
     isInScope(scope, stackOf(spec?.annotations)) ? (spec?.annotations?.name ?? []) : [],
   )
   const Routes = ingress.Routes.filter(({ Service }) => own.includes(Service))
-  const Problems = ingress.Problems.filter(({ Service, Hosts }) =>
+  const ownProblems = ingress.Problems.filter(({ Service, Hosts }) =>
     Service === undefined ? Hosts?.every(host => Routes.some(({ Host }) => Host === host)) : own.includes(Service),
   )
+  const hasFaultyNode = ingress.Nodes.some(({ State, Problem }) => State === 'ready' && Problem !== '')
+  const isServed = ingress.IsOn && ingress.Nodes.length > 0 && !hasFaultyNode
+  const Problems = isServed ? ownProblems : [NOT_SERVED_PROBLEM, ...ownProblems]
   const Nodes = ingress.Nodes.map(node => ({ ...node, Problem: '' }))
   return { ...visibleToDeployer(ingress, objects, scope), Routes, Problems, Nodes }
 }

@@ -6,7 +6,6 @@ import { INSPECT_FORMAT_HELP, renderObject } from '../../../cli/output/format.ts
 import { renderTable } from '../../../cli/output/table.ts'
 import { isUnknownRoute } from '../../../client/api-client.ts'
 import type {
-  IngressStatus,
   IngressProbeResult,
   IngressCheckReport,
   IngressNode,
@@ -44,7 +43,7 @@ export const INGRESS_CHECK = command({
     if (format !== undefined) print(context, renderObject({ ...part, Problems: problems }, format))
     else {
       if (ingress.Answers.length > 0) print(context, `${formatProbeTable(ingress.Answers)}\n`)
-      print(context, describeProblems(part, problems))
+      print(context, describeProblems(ingress.Answers, problems))
     }
     if (problems.some(({ Level }) => Level === 'error')) context.setExitCode(EXIT_ERRORS_FOUND)
   },
@@ -67,12 +66,14 @@ async function runCheck(context: CliContext, host: string | undefined): Promise<
   }
 }
 
-function describeProblems({ Routes, Nodes }: IngressStatus, problems: readonly IngressProblem[]): string {
+function describeProblems(answers: readonly IngressProbeResult[], problems: readonly IngressProblem[]): string {
   const texts = problems.map(({ Level, Message, Remedy }) => `${Level}: ${Message}\n   Remedy: ${Remedy}`)
   if (problems.some(({ Level }) => Level === 'error')) return texts.join('\n')
-  const names = new Set(Routes.map(({ Host }) => Host))
-  const serving = Nodes.filter(({ State }) => State === 'ready')
-  return [...texts, `Nothing is wrong: ${[...names].join(', ') || 'no name'} on ${serving.length} node(s).`].join('\n')
+  if (answers.length === 0) return [...texts, 'No route was checked.'].join('\n')
+  const names = [...new Set(answers.map(answer => new URL(answer.URL).hostname))].join(', ')
+  const nodeCount = new Set(answers.map(({ Node }) => Node)).size
+  const verdict = problems.length === 0 ? 'Nothing is wrong' : 'No errors'
+  return [...texts, `${verdict}: ${names} on ${nodeCount} node(s).`].join('\n')
 }
 
 /** A DNS lookup that uses this machine's name servers. */

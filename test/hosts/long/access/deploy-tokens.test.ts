@@ -122,7 +122,7 @@ test('a deployer reads the running file, the image updates and the route checks 
   for (const service of ['shop_db', 'bank_vault'])
     await admin('service', 'update', '-d', '--label-add', 'shoal.update=notify', '--image', '127.0.0.1:9/app', service)
   assert.match(await shoal(0, 'service', 'updates'), /^(?![^]*bank)[^]*shop_db/)
-  assert.match(await shoal(0, 'ingress', 'check'), /^(?![^]*shoal\.example)[^]*Nothing is wrong/)
+  assert.match(await shoal(0, 'ingress', 'check'), /^(?![^]*shoal\.example)[^]*No route was checked/)
 })
 
 test("viewers and deployers diagnose the sites that they see, without visitors' addresses", async () => {

@@ -46,6 +46,21 @@ test('stack deploy names a missing image, and rolls back to the revision before'
   assert.equal(await lab.ok(1, 'service', 'ls', '--format', '{{.Image}} {{.Replicas}}'), 'busybox:latest 1/1')
 })
 
+test('a rollback to a version that no longer starts is not called done', async () => {
+  const file = join(lab.folder, 'migrated.yaml')
+  const deployScript = async (script: string): Promise<Output> => {
+    const app = `{ image: busybox, command: [sh, -c, '${script}'], volumes: ['data:/data'], ${QUICK} }`
+    writeFileSync(file, `services: { app: ${app} }\nvolumes: { data: {} }`)
+    return lab.shoal(1, 'stack', 'deploy', '--rollback-on-failure', '-c', file, 'migrated')
+  }
+  assert.equal((await deployScript('[ ! -e /data/new ] && exec sleep 1000')).status, 0)
+  const { status, stdout, stderr } = await deployScript('touch /data/new; exit 3')
+  assert.equal(status, 1)
+  assert.match(stderr, /the rollback to revision 1 did not finish/)
+  assert.doesNotMatch(stdout + stderr, /was rolled back|, done/)
+  await lab.shoal(1, 'stack', 'rm', 'migrated')
+})
+
 test('stack deploy names the resources that a task lacks on every node', async () => {
   const large = 'deploy: { resources: { reservations: { memory: 900G } } }'
   const { status, stderr } = await deploy(`  large: { image: busybox, command: '${IDLE}', ${large} }\n`)

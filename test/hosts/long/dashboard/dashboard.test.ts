@@ -189,7 +189,7 @@ test("a stack's file is changed, checked and deployed", async () => {
   await visitor.fill('Stack file', file.replace('replicas: 5', 'replicas: 2'))
   await visitor.press('Check and deploy…')
   await confirm(/update service shop_web[^]*Replicas: 5[^]*Replicas: 2/, 'Deploy')
-  await visitor.sees(/Deployed shop as revision/)
+  await visitor.sees(/Deploying shop as revision/)
   assert.equal(await inspect('shop_web', '{{.Spec.Mode.Replicated.Replicas}}'), '2')
 })
 

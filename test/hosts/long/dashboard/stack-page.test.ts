@@ -334,7 +334,7 @@ test('the cluster rolls back an edited file whose service fails to start', async
   await admin.press('Check and deploy…')
   await admin.sees(/DATABASE[^]*rolls the stack back/, 'dialog')
   await admin.press('Deploy')
-  await admin.sees(/Deployed shop as revision/)
+  await admin.sees(/Deploying shop as revision/)
   await eventually(
     'the rollback',
     WAIT_MS,

@@ -107,7 +107,7 @@ test('a certificate is renewed before it ends, on each node', async () => {
   assert.match((await shoal('ingress', 'ls')).stdout, /^web\.example\.test +\/ +web +1\/1 +auto +ready$/m)
   const checked = await untilRight('web.example.test')
   assert.match(checked, /^https:\/\/web\.example\.test\/ +h1\S* +404 .* a task of web +Pebble .*, until 20/m)
-  assert.match(checked, /^Nothing is wrong: web\.example\.test on 2 node\(s\)\.\n$/m)
+  assert.match(checked, /^(Nothing is wrong|No errors): web\.example\.test on 2 node\(s\)\.\n$/m)
   for (const host of [1, 2])
     await eventually(`the next certificate on h${host}`, LIMIT_MS, async () => {
       const serial = await serialOn(host, 'web.example.test')

@@ -115,6 +115,17 @@ describe('addresses', { concurrency: 4 }, () => {
     assert.deepEqual([...new Set(answers)], ['ok'])
   })
 
+  test('a global service that no node may run is not up', async () => {
+    const project = new LabProject(lab, 'nowhere')
+    const deploy = { ...QUICK, mode: 'global', placement: { constraints: ['node.labels.gpu==yes'] } }
+    project.save({ services: { agent: { ...SLEEPER, deploy } } })
+    const doubt = /nowhere is deployed, but no active node meets the constraints of nowhere_agent/
+    const said = await project.run('up')
+    assert.match(said, /nowhere_agent: 0 of 0, no node runs it/)
+    assert.match(said, doubt)
+    assert.match(await project.run('up -d'), doubt)
+  })
+
   test('a detached deployment fails without its client, and recovers once the address answers', async () => {
     const project = new LabProject(lab, 'late')
     const script = 'nc -ll -p 80 -e true & until [ -e /go ]; do sleep 1; done; kill $$!; wait; exec httpd -f'
@@ -133,8 +144,16 @@ test('up names the stopped daemon that it waits for, and that its host may still
   const version = (name: string) => ({
     services: { web: { ...SERVER, environment: { name }, ports: ['8090:80'], deploy: { ...QUICK, mode: 'global' } } },
   })
+  const quiet = new LabProject(lab, 'quiet')
+  const worker = (name: string) => ({
+    services: { worker: { ...SLEEPER, environment: { name }, deploy: { ...QUICK, mode: 'global' } } },
+  })
+  const pinned = new LabProject(lab, 'pinned')
+  const placement = { constraints: ['node.hostname==h2'] }
+  pinned.save({ services: { db: { ...SLEEPER, deploy: { ...QUICK, placement } } } })
   project.save(version('one'))
-  await project.run('up -q')
+  quiet.save(worker('one'))
+  await Promise.all([project, quiet, pinned].map(async each => each.run('up -q')))
   await lab.lab('stop', '2')
   project.save(version('two'))
   const said = await project.run('up')
@@ -142,4 +161,9 @@ test('up names the stopped daemon that it waits for, and that its host may still
   assert.match(said, /Waiting for h2 \(daemon stopped\) to return, or to count as down/)
   assert.match(said, /away is deployed, but h2 \(down\) may still run the old version \(revision 2\)\n.*:8090\/$/m)
   assert.equal(await outcomesOf(project, 'away'), 'succeeded succeeded')
+
+  quiet.save(worker('two'))
+  await quiet.run('up -q')
+  assert.match(await quiet.run('up -q'), /quiet is deployed, but h2 \(down\) may still run the old version/)
+  assert.match(await pinned.run('compose stop'), /h2 is down, and may still run pinned_db/)
 })
