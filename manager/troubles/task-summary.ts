@@ -18,7 +18,7 @@ import { endedMs, hasFailed, startedMs } from './crash-history.ts'
 interface SlotSummary {
   /** The number of slots with a task that serves. */
   readonly serving: number
-  /** The start times of the serving tasks in slots that have had a crash. */
+  /** The start times of the serving tasks in slots that have had a crash, except those of an update or rollback. */
   readonly restartedMs: readonly number[]
   /** One starting task for each slot that has no serving task, oldest first. */
   readonly starting: readonly Task[]
@@ -95,7 +95,9 @@ function summarizeSlots(tasks: readonly Task[], crashed: ReadonlySet<string>): S
   const hasCrashed = (task: Task): boolean => crashed.has(taskSlotText(task))
   return {
     serving: serving.length,
-    restartedMs: serving.filter(hasCrashed).map(({ status }) => status?.appliedAtMs ?? 0),
+    restartedMs: serving
+      .filter(task => hasCrashed(task) && task.restart?.byUpdate !== true)
+      .map(({ status }) => status?.appliedAtMs ?? 0),
     starting: starting.toSorted((a, b) => startedMs(a) - startedMs(b)),
     isRetrying: starting.some(hasCrashed),
     vacant,

@@ -79,6 +79,17 @@ test('a crash loop ends as soon as the replicas of another version serve', async
   assert.equal((await titlesDuring(swarm, 30_000)).at(-1), '')
 })
 
+test('the replica that a rollback has started counts as serving as soon as it runs', async () => {
+  await using swarm = await start(1, 1)
+  const id = await swarm.during(() => swarm.createService(spec('web', 1, { update: { failureAction: 'rollback' } })))
+  await swarm.until('it runs', () => swarm.placement().length === 1)
+  await setImage(swarm, id, 'bad')
+  assert.deepEqual(
+    (await titlesDuring(swarm, 20_000)).filter(title => title.includes('was rolled back')),
+    ['The update of web has failed and was rolled back: 1 of 1 replicas serving'],
+  )
+})
+
 test('updates, scaling, a restarted agent and a few crashes at the start are no trouble', async () => {
   await using swarm = await start(1, 2)
   let crashes = 3
