@@ -8,18 +8,20 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Service, Task } from '../../../src/api/engine/swarm-json.ts'
 import { runLine } from '../../support/command-line.ts'
+import { ProjectFolder } from '../../support/project-folder.ts'
 
 /** Runs a command against a daemon with these answers, by path. One with a `code` is a refusal. */
 async function outputOf(line: string, answers: Readonly<Record<string, object>>): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-news-'))
   const socketPath = join(folder, 'socket')
+  const environment = { DOCKER_HOST: `unix://${socketPath}`, DOCKER_CONFIG: folder }
   await using server = createServer((request, response) => {
     const path = (request.url ?? '').replace(/^\/v[\d.]+|\?.*/g, '')
     const answer = answers[path] ?? { code: 'page-not-found', message: `${path}: page not found` }
     response.writeHead('code' in answer ? 409 : 200, { Connection: 'close' }).end(JSON.stringify(answer))
   })
   await once(server.listen(socketPath), 'listening')
-  const { stdout, stderr } = await runLine(line.split(' '), { socketPath })
+  const { stdout, stderr } = await runLine(line.split(' '), { socketPath, environment })
   rmSync(folder, { recursive: true })
   return stdout + stderr
 }
@@ -99,6 +101,20 @@ test('an image is up to date only after a check, with a digest, and once its upd
   assert.equal(await stateOf({ Image: 'app:1' }), 'no change seen')
   assert.equal(await stateOf({ CheckedAt: undefined }), 'unknown')
   assert.equal(await stateOf({ Problem: 'The registry does not answer.' }), 'stuck')
+})
+
+test('compose pull calls an image up to date only if its registry has answered with the deployed digest', async () => {
+  using project = new ProjectFolder({ 'compose.yaml': 'services: { web: { image: "app:1" } }' })
+  const [deployed, newer] = ['0', '1'].map(digit => `sha256:${digit.repeat(64)}`)
+  const Spec = { Name: 'shop_web', TaskTemplate: { ContainerSpec: { Image: `app:1@${deployed}` } } }
+  const pull = async (Descriptor: object): Promise<string> =>
+    outputOf(`compose pull --project-name shop --file ${project.path}/compose.yaml`, {
+      '/services': [{ Spec }],
+      '/distribution/app:1/json': { Descriptor },
+    })
+  assert.equal(await pull({ digest: deployed, size: 500 }), 'web: app:1 is up to date\n')
+  assert.equal(await pull({ digest: newer, size: 500 }), 'web: the next shoal up deploys the current app:1\n')
+  assert.match(await pull({ digest: deployed, size: 0 }), /^web: not checked/)
 })
 
 test('a sync names no commit as deployed unless the stack runs it', async () => {

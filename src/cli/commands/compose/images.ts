@@ -58,6 +58,8 @@ export const COMPOSE_PULL = command({
         ? describeImage(context, image, auth)
         : context.api().json('GET', `/distribution/${image}/json`, auth))
       if (found === undefined) return IS_BUILT
+      // A size of 0 marks the daemon's own copy, which it describes if it cannot find the registry.
+      if (found.Descriptor?.size === 0) return 'not checked, since the name of its registry does not resolve'
       const fullName = `${stack}_${clusterKey(stack, name)}`
       const running = deployed.find(({ Spec }) => Spec?.Name === fullName)
       if (imageIn(running?.Spec).digest === found.Descriptor?.digest) return `${image} is up to date`

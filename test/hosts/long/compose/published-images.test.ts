@@ -39,8 +39,6 @@ test('compose up runs the published image, and builds on request', async () => {
   assert.match(await app.run('compose up'), /Using the existing image \S+: add --build to build it/)
   assert.equal(await versionOf(app), 'release')
   assert.match(await app.run('compose pull'), /app:release is up to date/)
-  await registry.publish('release', 32)
-  assert.match(await app.run('compose pull'), /: the next shoal compose up deploys the current \S+$/)
   await app.run('compose up --build')
   assert.equal(await versionOf(app), 'one')
 })
