@@ -14,9 +14,14 @@ const CLUSTER = createTestCluster('cluster1')
 rpcConformance('grpc', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'shoal-rpc-'))
   let sockets = 0
+  const servers: GrpcServer[] = []
   return {
-    createServer: () =>
-      new GrpcServer({ credentials: fixedCredentials(CLUSTER.node('server', 'manager')), logger: new MemoryLogger() }),
+    createServer() {
+      const credentials = fixedCredentials(CLUSTER.node('server', 'manager'))
+      const server = new GrpcServer({ credentials, logger: new MemoryLogger() })
+      servers.push(server)
+      return server
+    },
     createDialer: identity =>
       new GrpcDialer({
         credentials: fixedCredentials(
@@ -28,6 +33,9 @@ rpcConformance('grpc', async () => {
     host: '127.0.0.1',
     unixAddress: () => `unix:${join(folder, `s${sockets++}`)}`,
     elapse: ms => delay(ms),
-    [Symbol.asyncDispose]: () => rm(folder, { recursive: true }),
+    async [Symbol.asyncDispose]() {
+      await Promise.all(servers.map(server => server[Symbol.asyncDispose]()))
+      await rm(folder, { recursive: true })
+    },
   }
 })

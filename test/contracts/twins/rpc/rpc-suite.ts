@@ -51,8 +51,10 @@ const BOTH = textMethod('Both', 'bidi')
 /** The contract of src/base/rpc.ts; every transport passes it. */
 export function rpcConformance(name: string, createWorld: () => Promise<RpcWorld>): void {
   const it = (title: string, body: (world: RpcWorld) => Promise<void>): void => {
-    test(`${name}: ${title}`, { timeout: 20_000 }, async () => {
-      await using world = await createWorld()
+    test(`${name}: ${title}`, { timeout: 20_000 }, async t => {
+      const world = await createWorld()
+      // Also after a timeout, when the body still waits and its server would keep the process alive.
+      t.after(() => world[Symbol.asyncDispose]())
       await body(world)
     })
   }
