@@ -8,7 +8,7 @@ import { dispose } from '../../support/dispose.ts'
 import { echoService, underIngressLoad } from '../../support/ingress-load.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { releasedBuild, startBuild, STICKY_VOLUMES } from './released-build.ts'
+import { allowSlowRestarts, releasedBuild, startBuild, STICKY_VOLUMES } from './released-build.ts'
 
 const HOSTS = [1, 2]
 const SOON_MS = 60_000
@@ -49,6 +49,7 @@ before(async () => {
   lab = await Lab.up('shoaluphttp', 0, { idleHosts: HOSTS.length, images: false })
   await Promise.all(HOSTS.map(host => startBuild(lab, released, host)))
   await Promise.all([lab.form(HOSTS.length, 1), lab.importBusybox(HOSTS)])
+  await allowSlowRestarts(lab)
   const turnOn = ['-H', `unix://${lab.socket(1)}`, 'swarm', 'update', '--http-ingress', 'true']
   const { status, stderr } = await run(join(released, 'deploy/bin/shoal'), turnOn)
   assert.equal(status, 0, stderr)

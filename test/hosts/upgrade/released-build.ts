@@ -32,3 +32,11 @@ export async function startBuild(lab: Lab, build: string, host: number, ...flags
   })
   if (output.status !== 0) throw new Error(`the daemon of ${build}: ${output.stderr}`)
 }
+
+/**
+ * Lengthens the heartbeat period, as `shoal machine upgrade` does. Daemons before 0.4.0 do not announce their restart,
+ * so on a busy machine their nodes would be marked down, and their tasks replaced.
+ */
+export async function allowSlowRestarts(lab: Lab): Promise<void> {
+  await lab.ok(1, 'swarm', 'update', '--dispatcher-heartbeat', '30s')
+}

@@ -4,13 +4,14 @@ import { statSync } from 'node:fs'
 import { test } from 'node:test'
 import { Lab } from '../../support/lab.ts'
 import { bash, describeFiles, MAKE_FILES, VolumeLab } from '../../support/volume-lab.ts'
-import { CLASSIC_BUILDER, releasedBuild, startBuild } from './released-build.ts'
+import { allowSlowRestarts, CLASSIC_BUILDER, releasedBuild, startBuild } from './released-build.ts'
 
 test('the data of a released build stays in place, and follows its service once that is asked for', async () => {
   const released = await releasedBuild(CLASSIC_BUILDER)
   await using lab = await Lab.up('shoalupvolumes', 0, { idleHosts: 2, images: false })
   await Promise.all([1, 2].map(host => startBuild(lab, released, host)))
   await Promise.all([lab.form(2, 1), lab.importBusybox([1, 2])])
+  await allowSlowRestarts(lab)
   const cluster = new VolumeLab(lab)
   await cluster.create('db', ['data'])
   const host = await cluster.hostOf('db')
