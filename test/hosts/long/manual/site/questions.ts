@@ -19,7 +19,11 @@ export const QUESTIONS: readonly (readonly [question: string, pages: string, sou
   ['deploy on git tag', 'guide/git', 'Dokploy/dokploy/issues/1612'],
   ['notify when new version of container available', 'guide/image-updates', 'Dokploy/dokploy/issues/1936'],
   ['one-off tasks jobs', 'guide/one-off-tasks', 'moby/swarmkit/issues/2852'],
-  ['migration of service volumes to another server', 'guide/volumes guide/moving-servers', 'Dokploy/dokploy/issues/2260'],
+  [
+    'migration of service volumes to another server',
+    'guide/volumes guide/moving-servers',
+    'Dokploy/dokploy/issues/2260',
+  ],
   ['nfs volume not mounted in all replicas', 'guide/shared-storage', 'moby/moby/issues/25202'],
   ['re-join a manager node', 'guide/nodes guide/lost-managers', 'moby/swarmkit/issues/891'],
   ['per node monitoring', 'guide/monitoring guide/dashboard', 'Dokploy/dokploy/issues/2405'],
