@@ -16,6 +16,8 @@ export interface Budget {
   readonly seconds: number
   /** Of these, how many the rotation may fill up to. */
   readonly rotationSeconds: number
+  /** Edited tests run side by side, so this many of their seconds fit into one. */
+  readonly sideBySideFactor?: number
 }
 
 /** The long tests of one landing: those that it edits, those that cover it, then the others in rotation. */
@@ -27,7 +29,8 @@ export function chooseLongTests(
   const tests = interleave(folders.map(folder => folder.tests))
   const edited = tests.filter(({ file }) => changed.includes(file))
   const touched = rankCovering(folders, changed.flatMap(withPageTest)).filter(test => !edited.includes(test))
-  const covering = fit(touched, budget.seconds - secondsOf(edited))
+  const editedSeconds = secondsOf(edited) / (budget.sideBySideFactor ?? 1)
+  const covering = fit(touched, budget.seconds - editedSeconds)
   const start = rotation % tests.length
   const others = [...tests.slice(start), ...tests.slice(0, start)].filter(
     test => !touched.includes(test) && !edited.includes(test),
@@ -36,7 +39,7 @@ export function chooseLongTests(
     edited,
     covering,
     leftOut: touched.filter(test => !covering.includes(test)),
-    rotating: fit(others, budget.rotationSeconds - secondsOf([...edited, ...covering])),
+    rotating: fit(others, budget.rotationSeconds - editedSeconds - secondsOf(covering)),
   }
 }
 

@@ -20,23 +20,22 @@ const BEFORE_LONG_TESTS_SECONDS = (17 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
 const ROTATION_END_SECONDS = 45 * 60
 
+const SIDE_BY_SIDE_FACTOR = 1.7
+
 export const LANDING_BUDGET: Budget = {
+  sideBySideFactor: SIDE_BY_SIDE_FACTOR,
   seconds: LONG_TESTS_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
   rotationSeconds: ROTATION_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
 }
 
-/** Side by side, this many seconds of tests fit into one. */
-const SIDE_BY_SIDE_FACTOR = 1.5
-
 /** The choice depends on the commit alone, not on how fast this machine is. */
 export function planLanding(): {
+  readonly edited: readonly LongTest[]
+  /** The other tests, the most telling first. */
   readonly tests: readonly LongTest[]
   /** Tests that cover the change and do not fit. */
   readonly overflow: readonly LongTest[]
-  readonly edited: readonly LongTest[]
-  /** The edited tests fit only side by side. */
-  readonly isOverBudget: boolean
-  /** Why they do not fit at all. */
+  /** Why the edited tests do not fit. */
   readonly fault: string | undefined
   readonly lines: readonly string[]
 } {
@@ -47,9 +46,8 @@ export function planLanding(): {
   const minutesMax = (SIDE_BY_SIDE_FACTOR * LANDING_BUDGET.seconds) / 60
   const fault = `the edited long tests take ${Math.ceil(minutes)} minutes, and CI has ${minutesMax}: land them in parts`
   return {
-    tests: [...choice.edited, ...choice.covering, ...choice.rotating],
     edited: choice.edited,
-    isOverBudget: secondsOf(choice.edited) > LANDING_BUDGET.seconds,
+    tests: [...choice.covering, ...choice.rotating],
     fault: minutes > minutesMax ? fault : undefined,
     overflow: choice.leftOut,
     lines: [...describeChoice(landing, choice), seeds],

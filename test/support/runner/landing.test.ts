@@ -48,6 +48,17 @@ test('the change is what CI_BASE lacks, else what main lacks, else the last hour
   assert.throws(() => changed('nothing'), /CI_BASE is "nothing", which is no commit/)
 })
 
+test('on main, a merge is the change, however recent the commits before it are', t => {
+  const { git, commit } = repository(t)
+  git('init', '-b', 'main')
+  commit('landed', 10)
+  git('checkout', '-b', 'work')
+  commit('merged', 11)
+  git('checkout', 'main')
+  git('merge', '--no-ff', '-m', 'Merge', 'work')
+  assert.deepEqual(readLanding(git, undefined, 0).changed, ['merged'])
+})
+
 test('a test on hosts that was only moved is no change, though its imports were rewritten', t => {
   const { git, commit, folder } = repository(t)
   const write = (name: string, up: string, body: string): void =>

@@ -18,7 +18,7 @@ interface Options {
 /** Files of one folder share helpers, downloads and labs, so they take turns. So do those that make the package. */
 export const queueOf = (file: string): string => dirname(file).replace('long/installation', 'machines')
 
-const secondsOf = (files: readonly string[]): number =>
+const sumOf = (files: readonly string[]): number =>
   files.reduce((sum, file) => sum + (longTestOf(file)?.seconds ?? 0), 0)
 
 /** The longest queue goes first, so that none is left to run alone at the end. */
@@ -31,7 +31,7 @@ export async function runSideBySide(
   const running = new Map<string, Promise<false>>()
   while (waiting.size > 0) {
     const free = [...groupBy(waiting, queueOf)].flatMap(([queue, rest]) => (running.has(queue) ? [] : [rest]))
-    const file = free.sort((a, b) => secondsOf(b) - secondsOf(a))[0]?.[0]
+    const file = free.sort((a, b) => sumOf(b) - sumOf(a))[0]?.[0]
     if (file === undefined || running.size >= concurrency) await Promise.race(running.values())
     else if (running.size === 0 || (await Promise.race([hasIdleCpu(), ...running.values()]))) {
       waiting.delete(file)
@@ -45,8 +45,9 @@ export async function runSideBySide(
   await Promise.all(running.values())
 }
 
+/** Work at a low priority gives way, so it counts as idle. */
 async function measureIdleCpu(): Promise<boolean> {
-  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0)
+  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle + times.nice, 0)
   const before = idleMs()
   await sleep(MEASURE_MS, undefined, { ref: false })
   return idleMs() - before >= IDLE_CORES_MIN * MEASURE_MS

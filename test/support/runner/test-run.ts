@@ -181,19 +181,16 @@ export class TestRun {
     return result.files.map(({ file }) => file)
   }
 
-  /** The long tests of this landing, as many as there is time for. */
+  /** The edited long tests, and then as many others of this landing as there is time for. */
   async #completeChosen(): Promise<void> {
     const { print, words } = this.#options
-    const { tests, edited, isOverBudget, lines } = planLanding()
+    const { edited, tests, lines } = planLanding()
+    const { long } = this.#suites
     print(lines)
-    const suite = {
-      ...this.#suites.long,
-      ...(!isOverBudget && { concurrency: 1, sideBySide: false }),
-      name: 'long tests of this landing',
-      files: tests.map(({ file }) => file),
-    }
+    await this.#completeSuite({ ...long, name: 'edited long tests', files: edited.map(({ file }) => file) })
+    const files = tests.map(({ file }) => file)
+    const suite = { ...long, name: 'long tests of this landing', files, concurrency: 1, sideBySide: false }
     const hasTime = (file: string): boolean =>
-      edited.some(test => test.file === file) ||
       (performance.now() - this.#beganMs) / 1000 + (longTestOf(file)?.seconds ?? 0) <= LONG_TESTS_END_SECONDS
     const ran = await this.#completeSuite(suite, hasTime)
     const late = narrow(suite, words).files.filter(file => !ran.includes(file))
