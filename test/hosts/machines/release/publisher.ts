@@ -50,15 +50,10 @@ export class Publisher implements AsyncDisposable {
   }
 
   /** @param before shell commands that change the surroundings of the build */
-  async release(
-    url: string,
-    out: string,
-    { key = MAINTAINER, before = '', audit = false, tests = false } = {},
-  ): Promise<Output> {
-    const options = ['--url', url, '--key', key, '--out', out, '--arch', 'amd64']
+  async release(url: string, out: string, { key = MAINTAINER, before = '', audit = false } = {}): Promise<Output> {
+    const options = ['--url', url, '--key', key, '--out', out, '--arch', 'amd64', '--skip-tests']
     // A test must depend neither on a registry's audit endpoint nor on the day's advisories.
     if (!audit) options.push('--skip-audit')
-    if (!tests) options.push('--skip-tests')
     return this.#run(['bash', '-ec', `${before}\nexec npm run -s release -- "$@"`, 'bash', ...options])
   }
 
