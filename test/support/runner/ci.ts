@@ -20,7 +20,8 @@ const BEFORE_LONG_TESTS_SECONDS = (17 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
 const ROTATION_END_SECONDS = 45 * 60
 
-const SIDE_BY_SIDE_FACTOR = 1.7
+/** Measured: 2 for tests that mostly wait, and 1 for those that mostly compute. */
+const SIDE_BY_SIDE_FACTOR = 1.5
 
 export const LANDING_BUDGET: Budget = {
   sideBySideFactor: SIDE_BY_SIDE_FACTOR,
