@@ -48,7 +48,7 @@ test('the change is what CI_BASE lacks, else what main lacks, else the last hour
   assert.throws(() => changed('nothing'), /CI_BASE is "nothing", which is no commit/)
 })
 
-test('on main, a merge is the change, however recent the commits before it are', t => {
+test('on main, a merge is one change, however recent the commits around it are', t => {
   const { git, commit } = repository(t)
   git('init', '-b', 'main')
   commit('landed', 10)
@@ -57,6 +57,8 @@ test('on main, a merge is the change, however recent the commits before it are',
   git('checkout', 'main')
   git('merge', '--no-ff', '-m', 'Merge', 'work')
   assert.deepEqual(readLanding(git, undefined, 0).changed, ['merged'])
+  commit('later', 12)
+  assert.deepEqual(readLanding(git, undefined, 0).changed, ['later'])
 })
 
 test('a test on hosts that was only moved is no change, though its imports were rewritten', t => {

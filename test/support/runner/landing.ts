@@ -65,10 +65,11 @@ function findCommits(
   if (main !== undefined) return { source: `since ${main}`, commits: [`${main}..HEAD`] }
   const isNewBranch = !['', 'main'].includes(git('branch', '--show-current').trim())
   if (isNewBranch && git('status', '--porcelain') !== '') return { source: 'not committed', commits: ['HEAD..HEAD'] }
-  if (attempt(() => git('rev-parse', '--verify', 'HEAD^2')) !== undefined)
-    return { source: 'in the last merge', commits: ['HEAD^..HEAD'] }
+  const merge = git('rev-list', '--first-parent', '--merges', '-1', 'HEAD').trim()
+  if (merge === head) return { source: 'in the last merge', commits: ['HEAD^..HEAD'] }
   const since = Number(git('log', '-1', '--format=%ct')) - RECENT_HOURS * 3600
-  return { source: `in the ${RECENT_HOURS} hours up to the last commit`, commits: [`--max-age=${since}`] }
+  const commits = [`--max-age=${since}`, merge === '' ? 'HEAD' : `${merge}..HEAD`]
+  return { source: `in the ${RECENT_HOURS} hours up to the last commit, and since the last merge`, commits }
 }
 
 function attempt<T>(action: () => T): T | undefined {
