@@ -1,4 +1,4 @@
-/** Every test that `npm run test:full` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
+/** Every test that the suite `full` leaves out, by folder. A landing chooses from these (choose-long-tests.ts). */
 export interface LongTest {
   /** From the repository's root. */
   readonly file: string
@@ -200,8 +200,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `https:35 site:350 tutorial:120 deploy:45 backups:150 troubleshooting:60 updates:75 volumes:35
       access:25 alerts:15 lost-managers:35 builds:25 certificates:10 ci:20 dashboard:10 disks:10 git:20 gpus:10
       image-updates:10 laptops:40 logs:30 monitoring:10 moving-from-compose:40 networks:20 nodes:35 one-off-tasks:15
-      slow-sites:50
-      previews:20 secrets:20 services-and-stacks:35 shared-storage:15 variables:40 other-tools:200`,
+      slow-sites:50 databases:120 patterns:60 moving-servers:120 index:20
+      previews:20 secrets:20 services-and-stacks:35 storage-plugins:15 variables:40 other-tools:200`,
     related: 'machines/manual',
   }),
   row('long/monitoring-tools', {
@@ -247,6 +247,18 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       providers:150 nat:150 server-in-use:200 hardened-quickstart:700`,
   }),
 ]
+
+/** Sources whose rules only tests of other folders show: the starts of those tests' paths below test/hosts. */
+export const GUARDS: Readonly<Record<string, readonly string[]>> = {
+  'manager/orchestrator/stop-gate.ts': [
+    'long/applications/lost-client',
+    'long/applications/single-replica',
+    'upgrade/rollouts',
+  ],
+  'agent/engine/container/database-guard.ts': ['long/compose/up-servers', 'long/compose/scripted-databases'],
+  'src/api/engine/databases.ts': ['long/applications/'],
+  'manager/control/database-sharing.ts': ['long/applications/'],
+}
 
 export const LONG_TESTS: readonly LongTest[] = TEST_FOLDERS.flatMap(({ tests }) => tests)
 
