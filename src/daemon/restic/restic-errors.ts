@@ -30,15 +30,21 @@ const NO_REPOSITORY_PATTERN =
   /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
 /** Matches a missing bucket. restic 0.17 and newer retry for 15 minutes before they report the missing config file. */
 const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
+/** Matches a lock that its owner removed just after restic had listed it. restic 0.14 keeps trying to read it. */
+const VANISHED_LOCK = /^Load\(<lock\/.*(?:no such file or directory|(?:file|key) does not exist)/i
 /** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
 const IGNORED_STDERR_LINES = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
 /** Lines that a command with a full result may print: its retries, and what ssh and its server say. */
 const HARMLESS_STDERR_LINES = /^\w+\(.*?\) (?:returned error, retrying|operation successful after)|^ssh says: |^\s*$/
 
+/** restic reads locks before it does anything else, so the command can start again. */
+export class VanishedLockError extends ShoalError {}
+
 /** Whether a line of restic's stderr shows a failure that retrying cannot fix. */
 export function isPermanentFailure(line: string, command: string): boolean {
+  if ([DISK_FULL, ACCESS_DENIED, VANISHED_LOCK].some(pattern => pattern.test(line))) return true
   // A bucket that `init` has just made may take a moment to appear.
-  return DISK_FULL.test(line) || ACCESS_DENIED.test(line) || (command !== 'init' && NO_BUCKET.test(line))
+  return command !== 'init' && NO_BUCKET.test(line)
 }
 
 /** The operation, such as "Save(<data/1a2b>)", if the line says that restic retries it. */
@@ -95,6 +101,12 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
       'backup-repository-locked',
       `another restic uses ${where} (${find(/repository is already locked/)}); if it has died, its lock expires ` +
         'after 30 minutes, or with `restic unlock --remove-all`',
+    )
+  if (relevant.length > 0 && relevant.every(line => VANISHED_LOCK.test(line)))
+    return new VanishedLockError(
+      'failed-precondition',
+      'restic-failed',
+      `a lock of ${where} is listed, but cannot be read`,
     )
   if (find(DAMAGED) !== undefined)
     return resticFailedError(`${where} is damaged (${find(DAMAGED)}); \`restic check --read-data\` shows how far`)

@@ -17,6 +17,7 @@ import {
   resticFailedError,
   retriedOperation,
   unreachableError,
+  VanishedLockError,
 } from './restic-errors.ts'
 import { readProcessUsage, watchForStall, type Usage } from './stall-watch.ts'
 
@@ -27,6 +28,10 @@ const SIGKILL = 9
 /** Time for restic to remove its lock after SIGINT. */
 const STOP_GRACE_MS = 3_000
 const KILL_WAIT_MS = 10_000
+/** The commands whose lock keeps all others out. */
+const EXCLUSIVE_COMMANDS = ['check', 'forget', 'prune', 'tag']
+const UNLOCK_MS = 10_000
+const STARTS_MAX = 5
 const OUTPUT_BYTES_MAX = 64 * 2 ** 20
 const ERROR_LINES_MAX = 100
 const LINE_LENGTH_MAX = 64 * 1024
@@ -92,6 +97,18 @@ export class Restic {
 
   /** Runs one restic command. @throws ShoalError as resticError() */
   async run(args: readonly string[], signal: AbortSignal, options: ResticRunOptions = {}): Promise<ResticResult> {
+    for (let starts = 1; ; starts++) {
+      try {
+        return await this.#runOnce(args, signal, options)
+      } catch (error) {
+        if (!(error instanceof VanishedLockError)) throw error
+        if (args[0] !== 'unlock') await this.#removeDeadLocks()
+        if (starts === STARTS_MAX) throw error
+      }
+    }
+  }
+
+  async #runOnce(args: readonly string[], signal: AbortSignal, options: ResticRunOptions): Promise<ResticResult> {
     const { processes, clock, folders, program } = this.host
     const { restoreMs } = this.host.limits
     const usesRestoreTimeout = args[0] === 'restore' && restoreMs !== undefined
@@ -136,7 +153,9 @@ export class Restic {
         onStderr: chunk => onStderr(watchdog.notePrinted(chunk)),
       })
       const { code } = await abortable(running, watchdog.abandoned)
+      watchdog.end()
       onStderr(Buffer.from('\n'))
+      if (signal.aborted && EXCLUSIVE_COMMANDS.includes(args[0] ?? '')) await this.#removeDeadLocks()
       if (watchdog.reason !== undefined) throw watchdog.reason
       if (code !== 0 && !(code === 3 && options.allowsIncomplete === true)) throw resticError(errors, this.settings)
       return { code, stdout: Buffer.concat(output), stderr: errors }
@@ -144,6 +163,18 @@ export class Restic {
       signal.removeEventListener('abort', onAbort)
       watchdog.end()
     }
+  }
+
+  /**
+   * restic leaves its lock behind if it is stopped just after writing it. Only this host can tell that the process is
+   * dead, so the backups of all others would fail for 30 minutes.
+   */
+  async #removeDeadLocks(): Promise<void> {
+    const limit = new AbortController()
+    const timer = this.host.clock.after(UNLOCK_MS, () => limit.abort(new Error('restic unlock took too long')))
+    // The caller gets the reason for the interruption, whatever happens here.
+    await Promise.allSettled([this.run(['unlock', '-q'], limit.signal)])
+    timer.cancel()
   }
 
   /** The daemon's proxy for an S3 server. One in the repository's settings takes precedence. */

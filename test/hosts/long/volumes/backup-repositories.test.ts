@@ -9,6 +9,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -42,7 +43,7 @@ import {
   type Cable,
 } from '../../../support/backup-targets.ts'
 import { dispose } from '../../../support/dispose.ts'
-import { eventually } from '../../../support/until.ts'
+import { eventually, until } from '../../../support/until.ts'
 
 const skip = await missingBackupTools()
 const PASSPHRASE = `it's a "long" $ecret é`
@@ -325,6 +326,33 @@ function testRepositories(program: string): void {
     assert.match((await save(restic, odd, { keep: 'last=1' })).warning, /another restic uses/)
     assert.deepEqual(locks(), [lock])
   })
+
+  test('a prune that is stopped just after it has taken its lock leaves none', { skip }, async () => {
+    const restic = resticFor(place('folder', 'stopped'))
+    await restic.run(['init', '-q'], signal)
+    const locks = (): readonly string[] => readdirSync(join(root, 'stopped/locks')).filter(name => name.length === 64)
+    const stop = new AbortController()
+    const ended = assert.rejects(restic.run(['prune', '-q'], stop.signal), /another run/)
+    await until(() => locks().length > 0)
+    stop.abort(new Error('another run needs the repository'))
+    await ended
+    assert.deepEqual(locks(), [])
+  })
+
+  // Newer versions deal with it themselves.
+  if (!writesHoles)
+    test('a lock that vanishes between its listing and its reading fails no command', { skip }, async () => {
+      const restic = resticFor(place('folder', 'vanishing'))
+      await restic.run(['init', '-q'], signal)
+      const lock = join(root, 'vanishing/locks', 'a'.repeat(64))
+      symlinkSync('nowhere', lock)
+      await assert.rejects(restic.run(['cat', 'config'], signal), /a lock .* is listed, but cannot be read/)
+      const { stdout } = await restic.run(['cat', 'config'], signal, {
+        onErrorLine: () => rmSync(lock, { force: true }),
+      })
+      assert.match(stdout.toString(), /chunker_polynomial/)
+      assert.deepEqual(readdirSync(join(root, 'vanishing/locks')), [])
+    })
 
   test('an unreadable snapshot makes a list incomplete, and then nothing is deleted', { skip }, async () => {
     const restic = resticFor(place('folder', 'unreadable'))
