@@ -113,3 +113,25 @@ test('an update whose constraints no node meets fails, and stops no task', async
   await constrain('node.hostname==n2')
   assert.equal(world.places(), 'n2 running')
 })
+
+for (const count of [2, 3])
+  test(`an update of ${count} nodes does not wait for one whose task had failed for good before it`, async () => {
+    const nodes = ['n1', 'n2', 'n3'].slice(0, count).map(id => nodeDraft(id))
+    const world = await TaskWorld.create([
+      ...nodes,
+      serviceDraft({ global: {}, task: { restart: { condition: 'none' } } }),
+    ])
+    await world.advance(60_000)
+    await world.updateService(withImage('b'))
+    await world.run()
+    await world.fail(world.live().find(task => task.spec?.container?.image === 'b'))
+    await world.advance(10_000)
+    assert.equal(world.service().updateStatus?.state, 'paused')
+    await world.updateService(spec =>
+      make('ServiceSpec', { ...spec, annotations: { name: 'web', labels: { a: 'b' } } }),
+    )
+    await world.settle()
+    for (let step = 0; step < 6; step++) await world.advance(10_000)
+    assert.match(world.service().updateStatus?.message ?? '', /^update paused due to failure/)
+    assert.equal(world.live().length, count - 1)
+  })

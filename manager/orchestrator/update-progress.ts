@@ -29,7 +29,7 @@ import type { ServicePlan } from './service-plan.ts'
 import type { WaitingSlot } from './slot-steps.ts'
 import { currentTaskOf, hasOutdatedTask } from './slots.ts'
 import { hasPassed } from './task-verdicts.ts'
-import { failuresIn, isOnTrial } from './update-failures.ts'
+import { abandonedTaskOf, failuresIn, isOnTrial } from './update-failures.ts'
 import { slotsBeforePause } from './update-gates.ts'
 import { failUpdate, isAccepted, ownTasks } from './update-status.ts'
 
@@ -42,7 +42,7 @@ export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[])
   )
   if (left.length === 0) return complete(plan, status, slots)
   if (left.some(({ state }) => !plan.fallback.mayStop(state.task)) && !slots.some(slot => isOnTrial(plan, slot)))
-    failIfHopeless(plan, status)
+    failIfHopeless(plan, status, slots)
   if (!isRolling(plan.service) || slots.some(({ live }) => live.length > 1)) return
   // The pause comes only after the new tasks have been watched, so that an early crash fails the update instead.
   if (slotsBeforePause(plan, slots) > 0 || plan.waitsUntil(watchEndMs(plan))) return
@@ -55,8 +55,15 @@ export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[])
 function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly WaitingSlot[]): void {
   const status = { ...before, allReplacedAtMs: before.allReplacedAtMs || plan.nowMs }
   const unfinished = slots.filter(slot => !isSlotDone(plan, slot))
-  const isTolerated = (slot: WaitingSlot): boolean =>
-    failuresIn(plan, slot).length > 0 && !isTaskServing(currentTaskOf(plan, slot) ?? {})
+  const isTolerated = (slot: WaitingSlot): boolean => {
+    const abandoned = abandonedTaskOf(plan, slot)
+    if (abandoned !== undefined && isAccepted(plan, abandoned)) return true
+    return failuresIn(plan, slot).length > 0 && !isTaskServing(currentTaskOf(plan, slot) ?? {})
+  }
+  // A slot whose task has failed for good will never pass, so the update need not wait for its deadline.
+  const awaited = unfinished.filter(slot => !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
+  if (awaited[0] !== undefined && !awaited.includes(undefined))
+    return failUpdate(plan, configOf(plan.service).failureAction, dueToFailure(awaited[0]))
   const isAnyLeft = unfinished.length > 0 && (unfinished.length === slots.length || !unfinished.every(isTolerated))
   if (isAnyLeft || plan.waitsUntil(watchEndMs(plan))) {
     if (before.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
@@ -104,14 +111,16 @@ function isSlotDone(plan: ServicePlan, slot: WaitingSlot): boolean {
 
 /**
  * An update whose failures were all tolerated has only the last old task left, which must not stop. It fails when a
- * restarted task fails again, rather than at its progress deadline.
+ * restarted task fails again, or when no new task is left, rather than at its progress deadline.
  */
-function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus): void {
+function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots: readonly WaitingSlot[]): void {
   const { failureAction } = configOf(plan.service)
   const isRetry = (task: Task): boolean =>
     task.restart?.byUpdate === false && (task.meta?.createdAtMs ?? 0) >= startedAtMs && !plan.isDirty(task)
   const again = plan.tasks().findLast(task => hasEndedByItself(task) && isRetry(task) && !isAccepted(plan, task))
-  if (again !== undefined && failureAction !== 'continue') failUpdate(plan, failureAction, dueToFailure(again))
+  const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
+  const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])
+  if (failed !== undefined && failureAction !== 'continue') failUpdate(plan, failureAction, dueToFailure(failed))
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */

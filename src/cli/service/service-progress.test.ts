@@ -37,6 +37,22 @@ test('an unreplaced failed task, and a task without a suitable node, count as fa
   assert.equal(progressOf(SERVICE, waiting, NEW).failure?.afterMs, 10_000)
 })
 
+test('a task that has failed for good is a failure, also if others run or it failed before the change', () => {
+  const tasks = [task('1', 'running'), task('2', 'failed', { Slot: 2 }, 'exit 1')]
+  for (const Mode of [{ Replicated: { Replicas: 2 } }, { Global: {} }]) {
+    const progress = (Condition: 'none' | 'any', all: readonly Task[], more: Service = {}) =>
+      progressOf({ Spec: { Name: 'web', Mode, TaskTemplate: { RestartPolicy: { Condition } } }, ...more }, all, {
+        ended: new Set(['2']),
+      })
+    const { done, wanted, isDone, failure } = progress('none', tasks)
+    assert.deepEqual([done, wanted, isDone, failure?.isFinal], [1, 2, false, true])
+    assert.match(failure?.reason ?? '', /failed: exit 1; it is not restarted until you run shoal service restart web/)
+    assert.equal(progress('any', tasks).failure, undefined)
+    assert.equal(progress('none', tasks, { UpdateStatus: { State: 'updating' } }).failure, undefined)
+    assert.equal(progress('none', [...tasks, task('3', 'running', { Slot: 2 })]).isDone, true)
+  }
+})
+
 test("a starting task's message is shown, and is the reason once it is overdue", () => {
   const Status = { State: 'starting', Message: 'starting; health check: no route' } as const
   const waiting = progressOf(SERVICE, [task('1', 'starting', { Status })], NEW)

@@ -7,6 +7,7 @@ import {
   isWaitForMonitor,
   stallIn,
 } from '../../api/swarm/update-messages.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { slotOf } from '../output/task-list.ts'
 
@@ -69,7 +70,8 @@ export interface StateBeforeChange {
 export function progressOf(service: Service, tasks: readonly Task[], earlier: StateBeforeChange): ServiceProgress {
   const name = service.Spec?.Name ?? ''
   const currentRunTasks = tasks.filter(task => isOfThisRun(service, task))
-  const wanted = wantedOf(service, currentRunTasks)
+  const abandoned = abandonedTasks(service, currentRunTasks)
+  const wanted = wantedOf(service, currentRunTasks, abandoned.length)
   const live = currentRunTasks.filter(isLive)
   const running =
     mustComplete(service) || (earlier.isAwaited === true && isMeantToEnd(service))
@@ -101,7 +103,10 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: St
     ...(isPaused && { isPaused }),
     ...(isHeld && { isHeld }),
   }
-  const failure = failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus })
+  const isSettled = !isDone && !isUpdating && !isPaused && done + abandoned.length >= wanted
+  const failure =
+    failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus }) ??
+    (isSettled ? abandonedFailure(service, abandoned) : undefined)
   return failure === undefined ? common : { ...common, failure }
 }
 
@@ -153,6 +158,25 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   // proved healthy.
   if (unplaced === undefined || isWaitForMonitor(message ?? '')) return undefined
   return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
+}
+
+/** The last task of each slot or node, if it has failed and its restart policy has given up. */
+function abandonedTasks(service: Service, tasks: readonly Task[]): readonly Task[] {
+  const { Mode, Labels, TaskTemplate } = service.Spec ?? {}
+  const { Condition, MaxAttempts = 0 } = TaskTemplate?.RestartPolicy ?? {}
+  const hasRuns = (Mode?.ReplicatedJob ?? Mode?.GlobalJob) != null || Labels?.['swarm.cronjob.enable'] !== undefined
+  if (hasRuns || (Condition !== 'none' && MaxAttempts === 0)) return []
+  return [...groupBy(tasks, ({ Slot, NodeID }) => Slot || NodeID).values()]
+    .flatMap(ofSlot => (ofSlot.some(isLive) ? [] : (lastUpdatedTask(ofSlot) ?? [])))
+    .filter(task => task.DesiredState === 'shutdown' && hasFailed(service, task))
+}
+
+function abandonedFailure(service: Service, abandoned: readonly Task[]): ServiceFailure | undefined {
+  const last = lastUpdatedTask(abandoned)
+  if (last === undefined) return undefined
+  const remedy = `shoal service restart ${service.Spec?.Name ?? ''}`
+  const reason = `${describeTaskEnd(service, last)}; it is not restarted until you run ${remedy}`
+  return { reason, afterMs: REPLACEMENT_GRACE_MS, isFinal: true, taskId: last.ID }
 }
 
 /**
@@ -244,7 +268,7 @@ function noteOf(live: readonly Task[], failed: Task | undefined): string {
   return [state, error].filter(text => text !== '').join(': ')
 }
 
-function wantedOf(service: Service, tasks: readonly Task[]): number {
+function wantedOf(service: Service, tasks: readonly Task[], abandoned: number): number {
   const { Replicated, ReplicatedJob, GlobalJob } = service.Spec?.Mode ?? {}
   if (Replicated != null) return Replicated.Replicas ?? 1
   if (ReplicatedJob != null) {
@@ -255,7 +279,8 @@ function wantedOf(service: Service, tasks: readonly Task[]): number {
   }
   // Count nodes, because the managers' `DesiredTasks` includes only the remaining tasks.
   if (GlobalJob != null) return new Set(tasks.map(({ NodeID }) => NodeID)).size
-  return Math.max(service.ServiceStatus?.DesiredTasks ?? 0, tasks.filter(isLive).length)
+  // As in Docker, `DesiredTasks` leaves out a node whose task has failed for good.
+  return Math.max(service.ServiceStatus?.DesiredTasks ?? 0, tasks.filter(isLive).length) + abandoned
 }
 
 /** A job that is run again still has the tasks of its previous run. */

@@ -48,6 +48,11 @@ test('a service has not converged if its update has stopped, or no node runs it'
       [],
       /: why;/,
     ],
+    [
+      { Spec: { ...SPEC, Mode: { Global: {} }, TaskTemplate: { RestartPolicy: { Condition: 'none' } } } },
+      [TASK, { ID: 'u', NodeID: 'other', DesiredState: 'shutdown', Status: { State: 'failed', Err: 'why' } }],
+      /failed: why; it is not restarted/,
+    ],
   ] as const
   for (const [more, tasks, expected] of failures) {
     const output = await restart(more, tasks)
