@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
 import { runLine } from '../../test/support/command-line.ts'
+import { ProjectFolder } from '../../test/support/project-folder.ts'
 import { AWAITING_RESTART } from '../api/swarm/status-messages.ts'
 import { FakeClock } from '../platform/clock/fake-clock.ts'
 
@@ -115,6 +116,16 @@ test('a volume is neither "Restored" nor "on" a node that has not put its data i
     assert.match(await say(changes), /^Restoring data on node h2 .*\ndata waits for node h2\n$/)
 })
 
+test('a failover waits until the node has put the copy in place', async () => {
+  const volume = { ID: 'id', Name: 'data', Node: 'h2', Epoch: 2, State: 'here' }
+  const answers = {
+    'POST /shoal/volumes/data/move': { Volumes: [{ ...volume, Installing: true }] },
+    'GET /shoal/volumes': { Volumes: [volume] },
+  }
+  assert.equal(await stdoutOf('volume move --from-copy data', answers), 'data is on node h2\n')
+  assert.equal(await stdoutOf('volume move --from-copy --detach data', answers), 'data waits for node h2\n')
+})
+
 test('a pushed image is stored only on the managers that have it', async () => {
   const Managers = [
     { Hostname: 'h1', Stored: true, Ready: true },
@@ -143,6 +154,15 @@ test('swarm recover finds "nothing to recover" only if most managers answer', as
   }
   assert.match(await recover(2), /nothing to recover/)
   assert.match(await recover(1), /^(?![^]*nothing to recover)[^]*2 are needed/)
+})
+
+test('backups are not called on if the cluster refuses their settings', async () => {
+  using folder = new ProjectFolder({
+    'backups.env': `RESTIC_REPOSITORY=/backups\nRESTIC_PASSWORD=secret\nSHOAL_STATE_KEY=${'0'.repeat(64)}\n`,
+  })
+  const line = `backup enable ${folder.path}/backups.env`
+  assert.match(await stdoutOf(line, { 'PUT /shoal/cluster-backups': { Lines: [] } }), /are on/)
+  assert.equal(await stdoutOf(line, {}), '')
 })
 
 test('a command reports no success if its last request fails', async () => {

@@ -84,17 +84,20 @@ async function awaitRestart(context: CliContext, ids: readonly string[]): Promis
 /** Waits for the move of these volumes to finish. @throws ShoalError `volume-transfer-failed` */
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
-  const ids = begun.map(({ ID }) => ID)
-  const ended = await showProgressUntil(context, matchesAnyId(ids), volumes =>
+  const ended = await showProgressUntil(context, matchesAnyId(begun.map(({ ID }) => ID)), volumes =>
     volumes.every(({ Move }) => Move?.ID !== moveId),
   )
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
-  if (stayed === undefined) {
-    await awaitDataInPlace(context, matchesAnyId(ids))
-    return print(context, (await awaitRestart(context, ids)).map(moveResultText).join('\n'))
-  }
+  if (stayed === undefined) return awaitArrival(context, begun)
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
   throw transferError(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
+}
+
+/** Waits for volumes that have just got a new node, and prints where they are. */
+export async function awaitArrival(context: CliContext, volumes: readonly StickyVolumeJson[]): Promise<void> {
+  const ids = volumes.map(({ ID }) => ID)
+  await awaitDataInPlace(context, matchesAnyId(ids))
+  print(context, (await awaitRestart(context, ids)).map(moveResultText).join('\n'))
 }
 
 /**

@@ -3,7 +3,7 @@ import { print } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { badUsage } from '../../../cli/command/parse.ts'
-import { awaitMove, moveResultText } from './await-moves.ts'
+import { awaitArrival, awaitMove, moveResultText } from './await-moves.ts'
 
 const ACTION_FLAGS = ['from-copy', 'empty', 'cancel', 'forget'] as const
 
@@ -36,6 +36,8 @@ export const VOLUME_MOVE = command({
     const isMoving = Volumes.some(({ Move }) => Move !== undefined)
     if (isMoving && !flags.detach) return awaitMove(context, Volumes)
     const isArrival = !isMoving && Action !== 'cancel' && Action !== 'forget' && Volumes.length > 0
+    if (isArrival && !flags.detach && Volumes.some(({ Installing }) => Installing))
+      return awaitArrival(context, Volumes)
     print(context, isArrival ? Volumes.map(moveResultText).join('\n') : name)
   },
 })

@@ -160,3 +160,12 @@ test('an admin invites a person and signs her out, and a viewer signs out hersel
   await admin.sees(/vera signed out, via dashboard[^]*alma removed the token gina[^]*alma removed the secret spare/)
   await admin.assertSound('events')
 })
+
+test('a sign-out that does not reach the cluster is not called one', async () => {
+  await using guest = await invite('gus', 'viewer')
+  await guest.page.route('**/shoal/session', route => route.abort())
+  await guest.press('Sign out…')
+  await guest.press('Sign out')
+  assert.doesNotMatch(await guest.sees(/[^]*failed to revoke it[^]*/), /have signed out/)
+  assert.match(await shoal('token ls'), /gus/)
+})
