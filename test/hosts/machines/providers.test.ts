@@ -156,7 +156,8 @@ test('a lost connection is named, with the advice to run the command again', opt
   const adding = refusal('--worker', login('root', 2))
   // The machine has its own process ids, and its newest session is the command's.
   const cut = 'kill -KILL "$(pgrep -nf "^sshd: root@notty")"'
-  await eventually('the installation', WAIT_MS, async () => machines.sh(2, 'pgrep -x dpkg'), 100)
+  // The checks before the first change run dpkg too.
+  await eventually('the installation', WAIT_MS, async () => machines.sh(2, 'pgrep -f "dpkg .*--unpack"'), 100)
   await machines.sh(2, cut)
   assert.match(await adding, /m2: the SSH connection was lost[^]*same command again/)
 })

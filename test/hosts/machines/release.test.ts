@@ -220,7 +220,7 @@ test('dnf removes the rpm and its processes, and machine add brings it back with
   const left = `pgrep -fa '[s]hoal-monitor|[m]anager-main|[d]aemon/main' || true; find /usr /etc/systemd -name 'shoal*'`
   assert.equal(await machines.sh(DNF, left), '')
   assert.match(
-    await succeeded(laptop('machine', 'add', '--alone', root(DNF))),
+    await succeeded(laptop('machine', 'add', '--alone', '--yes', root(DNF))),
     new RegExp(`m5 +install +${VERSION} in`),
   )
   assert.equal(await machines.sh(DNF, 'shoal ps -a --format {{.Names}}'), 'web')

@@ -94,7 +94,8 @@ before(async () => {
   await lab.ok(1, 'node', 'rm', '--force', 'h2')
 
   const cluster = new VolumeLab(lab)
-  await cluster.shoal('swarm', 'update', '--http-ingress=true')
+  // With closed ports, the firewall would drop the client's packets before they reach the transfer's port.
+  await cluster.shoal('swarm', 'update', '--http-ingress=true', '--closed-ports', 'false')
   // The hook keeps the transfer of the first copy open.
   const labels = ['volume.copies=1', 'volume.before=sleep 3600', 'http=app.example', 'http.port=80']
   await cluster.create(

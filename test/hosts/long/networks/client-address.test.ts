@@ -205,6 +205,8 @@ async function more(answers: ReadonlyMap<number, number>): Promise<void> {
 }
 
 test('a rolling update and a daemon that is killed and started lose no connection', async () => {
+  // A new task would wait for port 81, as long as the old ones serve it.
+  for (const child of children) child.kill('SIGKILL')
   let isDone = false
   const failures: string[] = []
   const answers = new Map([1, 2, 3].map(host => [host, 0]))
