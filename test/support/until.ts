@@ -5,6 +5,9 @@ import { messageOf } from '../../src/base/errors.ts'
 const STEP_MS = 1
 const LIMIT_MS = 20_000
 const POLL_MS = 100
+const POLL_MS_MAX = 1000
+/** Of the time waited so far. Most probes start a program, which takes CPU time from the tests that run beside. */
+const POLL_SHARE = 0.1
 /** Of the error that an attempt ended with. */
 const LAST_SHOWN = 1000
 
@@ -24,16 +27,17 @@ export async function until(
 }
 
 /**
- * Calls `probe` every `pollMs` until it returns a value; what it throws until then does not matter.
+ * Calls `probe` until it returns a value; what it throws until then does not matter.
+ * @param pollMs a fixed pause between calls. Without it, pauses grow with the wait.
  * @throws Error after `timeoutMs`, with `what` and the last error
  */
 export async function eventually<T>(
   what: string,
   timeoutMs: number,
   probe: () => Promise<T | undefined>,
-  pollMs = POLL_MS,
+  pollMs?: number,
 ): Promise<T> {
-  const endMs = performance.now() + timeoutMs
+  const beganMs = performance.now()
   for (;;) {
     let last: unknown
     try {
@@ -44,7 +48,8 @@ export async function eventually<T>(
     }
     // What a runner's report says of an error leaves out its cause.
     const reason = last === undefined ? '' : `; last: ${messageOf(last).slice(0, LAST_SHOWN)}`
-    if (performance.now() > endMs) throw new Error(`not within ${timeoutMs} ms: ${what}${reason}`, { cause: last })
-    await sleep(pollMs)
+    const waitedMs = performance.now() - beganMs
+    if (waitedMs > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${what}${reason}`, { cause: last })
+    await sleep(pollMs ?? Math.min(Math.max(POLL_MS, waitedMs * POLL_SHARE), POLL_MS_MAX))
   }
 }

@@ -19,6 +19,12 @@ const FUZZ_SEED = '6'
 const PROCESSES_MAX = 8
 /** Node.js 20 would parse these certificates at each start, for tests that never leave the machine. */
 const NO_CERTIFICATES = { NODE_EXTRA_CA_CERTS: '' }
+const SYSTEM_CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'
+/** Of the Node.js programs on hosts only npm leaves the machine, and its own setting can name the system's roots. */
+const CERTIFICATES_FOR_NPM =
+  process.env['NODE_EXTRA_CA_CERTS'] === SYSTEM_CERTIFICATES
+    ? { ...NO_CERTIFICATES, npm_config_cafile: SYSTEM_CERTIFICATES }
+    : {}
 
 /** Sorts test files into suites. */
 export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readonly<Record<SuiteName, Suite>> {
@@ -27,7 +33,7 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
     concurrency: availableParallelism() + 2,
     onHosts: true,
     sideBySide: true,
-    env: { FUZZ_SEED: fuzzSeed },
+    env: { ...CERTIFICATES_FOR_NPM, FUZZ_SEED: fuzzSeed },
   }
   const units = files.filter(file => !file.startsWith('test/hosts/') && !SIMULATION.test(file))
   const isQuick = (file: string): boolean => !file.startsWith('test/') && !NEED_TEST_TOOLS.includes(file)
@@ -66,6 +72,7 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
       files: below('end-to-end'),
       concurrency: 3,
       onHosts: true,
+      env: CERTIFICATES_FOR_NPM,
     },
     long: { ...long, name: 'long', files: below('long') },
     machines: { ...long, name: 'whole machines', files: below('machines') },
