@@ -24,16 +24,25 @@ ${Object.entries(PLANS)
 
 const id = randomUUID()
 const print = (lines: readonly string[]): void => lines.forEach(line => console.log(line))
-const { values, positionals } = parseArgs({
-  options: { concurrency: { type: 'string' }, list: { type: 'boolean' }, part: { type: 'string' } },
-  allowPositionals: true,
-})
+const { values, positionals } = readArguments()
 const [name = '', ...words] = positionals
+
+function readArguments() {
+  const options = { concurrency: { type: 'string' }, list: { type: 'boolean' }, part: { type: 'string' } } as const
+  try {
+    return parseArgs({ options, allowPositionals: true })
+  } catch (error) {
+    console.error(`${messageOf(error).split('. ')[0]}\n\n${USAGE}`)
+    return process.exit(2)
+  }
+}
 
 function openWholeSuite(): WholeSuite {
   const all = piecesOf(PLANS.all, suitesOf(listTestFiles()))
   const [, number = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(values.part ?? '1/1')?.map(Number) ?? []
   if (number < 1 || number > count) throw new Error(`--part ${values.part} is no part such as 2/3`)
+  const unknown = words.find(word => !all.some(({ file }) => file.includes(word)))
+  if (unknown !== undefined) throw new Error(`no test file has "${unknown}" in its path`)
   const isNamed = ({ file }: Piece): boolean => words.length === 0 || words.some(word => file.includes(word))
   return { record: new TestRecord('.', id), pieces: partOf(all, number, count).filter(isNamed) }
 }

@@ -82,7 +82,7 @@ export class TestRun {
       this.#reportCheck(outcomeOfCheck('the run left nothing behind', await this.#tracesSince(before)))
     await this.#takeDownLeftovers()
     const { whole, words } = this.#options
-    const mayBeEmpty = whole ? whole.pieces.length > 0 : plan.flat().includes('overflow') && words.length === 0
+    const mayBeEmpty = whole !== undefined || (plan.flat().includes('overflow') && words.length === 0)
     if (this.#ran + this.#leftOut.length === 0 && !mayBeEmpty && !this.#stopped.signal.aborted)
       this.#reportCheck(outcomeOfCheck('there is a test to run', ['no test file has such a name']))
     this.#reportLeftOut()
