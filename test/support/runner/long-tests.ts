@@ -242,7 +242,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'deploy src/machine src/cli/commands/machine',
     tests: `setup:30 machine-origins:200 manual-quickstart:400 server-build:300
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
-      system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:520
+      system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
       providers:150 nat:150 server-in-use:200 hardened-quickstart:700`,
   }),
