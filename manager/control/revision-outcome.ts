@@ -1,5 +1,5 @@
 /** Derives the outcome of a stack revision from the stored rollouts of its services, and what its addresses did. */
-import type { Outcome, Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
+import type { Outcome, Service, StackRevision } from '../../src/api/generated/objects.ts'
 import { addressFault } from '../../src/api/swarm/address-report.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
@@ -9,24 +9,12 @@ import { isSameData } from '../../src/base/same-data.ts'
 import { isMigration } from '../start-order/condition.ts'
 import { isRestartDue } from '../start-order/start-order.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { rolloutOf, runningOutcome } from '../store/rollout.ts'
+import { revisionState, rolloutOf, runningOutcome } from '../store/rollout.ts'
 import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 import { hasRunWell } from './replace-spec.ts'
 import { hasVersionOf } from './revision-content.ts'
 
 type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'service' | 'taskId'>>
-
-/**
- * The state of a revision. Managers up to 0.3.0 record no outcome, only two flags: `unapproved` (it has failed or was
- * superseded) and `unconfirmed` (a client has watched it, and it has not succeeded).
- */
-export function revisionState({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
-  const { outcome, unapproved, unconfirmed } = revision
-  if (unapproved === true) return outcome?.state === 'superseded' ? 'superseded' : 'failed'
-  if (outcome?.state === 'succeeded') return 'succeeded'
-  if (revision === revisions.at(-1)) return outcome !== undefined || unconfirmed === true ? 'running' : 'succeeded'
-  return unconfirmed === true ? 'superseded' : 'succeeded'
-}
 
 /** @param hasPassed lets a rollout that still runs count as succeeded */
 export function judgeRevision(

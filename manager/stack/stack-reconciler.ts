@@ -8,17 +8,11 @@ import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import {
-  endedRevision,
-  hasFailedBlamelessly,
-  judgeRevision,
-  revisionState,
-  withUpdatedUnproven,
-} from '../control/revision-outcome.ts'
+import { endedRevision, hasFailedBlamelessly, judgeRevision, withUpdatedUnproven } from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
 import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { runningOutcome } from '../store/rollout.ts'
+import { revisionState, runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 import { changeStack } from './change-stack.ts'
 import { hasAddresses, servicesNamed } from './list-addresses.ts'

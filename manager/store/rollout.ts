@@ -1,6 +1,6 @@
-/** The stored outcome of a service's last change. manager/orchestrator/record-rollout.ts decides it. */
+/** The stored outcomes of rollouts and revisions. record-rollout.ts and stack-reconciler.ts decide them. */
 import { make } from '../../src/api/codec/codec.ts'
-import type { Outcome, Service } from '../../src/api/generated/objects.ts'
+import type { Outcome, Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'
@@ -26,4 +26,16 @@ export function lacksRollout(service: Service): boolean {
 export function rolloutOf(service: Service): Outcome {
   if (lacksRollout(service)) return make('Outcome', { state: 'running' })
   return service.rollout ?? make('Outcome', { state: 'succeeded' })
+}
+
+/**
+ * The state of a revision. Managers up to 0.3.0 record no outcome, only two flags: `unapproved` (it has failed or was
+ * superseded) and `unconfirmed` (a client has watched it, and it has not succeeded).
+ */
+export function revisionState({ revisions }: Stack, revision: StackRevision): Outcome['state'] {
+  const { outcome, unapproved, unconfirmed } = revision
+  if (unapproved === true) return outcome?.state === 'superseded' ? 'superseded' : 'failed'
+  if (outcome?.state === 'succeeded') return 'succeeded'
+  if (revision === revisions.at(-1)) return outcome !== undefined || unconfirmed === true ? 'running' : 'succeeded'
+  return unconfirmed === true ? 'superseded' : 'succeeded'
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Node, StoreObject, Volume } from '../../src/api/generated/objects.ts'
+import type { Node, OutcomeState, StoreObject, Volume } from '../../src/api/generated/objects.ts'
 import type { MemoryKill, Trouble } from '../../src/api/generated/troubles.ts'
 import { PATCH_LABEL, patchLabel } from '../../src/api/swarm/labels/node-labels.ts'
 import { managerFeatures } from '../../src/features/manager.ts'
@@ -347,6 +347,33 @@ test("a stack's rollback after a failure is listed for twelve hours, and one by 
   ])
   assert.deepEqual(await world.after(10_000), ['The deployment of stack shop has failed and was rolled back'])
   assert.deepEqual(await world.after(MINUTE_MS), [])
+})
+
+test('a stack counts as rolled back only once its rollback has succeeded', async () => {
+  const stack = (state: OutcomeState): Draft<StoreObject> => ({
+    stack: {
+      id: 'shop',
+      spec: { annotations: { name: 'shop' } },
+      revisions: [
+        {
+          number: 3,
+          message: 'rollback to 1 after a failure',
+          createdAtMs: START_MS,
+          outcome: { state },
+          ...(state === 'failed' && { unapproved: true }),
+        },
+      ],
+    },
+  })
+  for (const [state, end] of [
+    ['succeeded', ' and was rolled back'],
+    ['failed', ', and so has its rollback'],
+  ] as const) {
+    await using world = await watching([stack('running')])
+    assert.deepEqual(await world.after(10_000), ['The deployment of stack shop has failed and is being rolled back'])
+    await world.put(stack(state))
+    assert.deepEqual(await world.after(10_000), [`The deployment of stack shop has failed${end}`])
+  }
 })
 
 test('an idle cluster is looked at once a minute, and the list is bounded', async () => {

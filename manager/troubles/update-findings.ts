@@ -1,10 +1,11 @@
-import type { Service, Stack, Task } from '../../src/api/generated/objects.ts'
+import type { OutcomeState, Service, Stack, Task } from '../../src/api/generated/objects.ts'
 import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { failureIn, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { revisionState } from '../store/rollout.ts'
 import { endedMs, hasFailed } from './crash-history.ts'
 import {
   EVENT_RETENTION_MS,
@@ -23,6 +24,12 @@ import type { ServiceTaskSummary } from './task-summary.ts'
 const DEPLOYMENT_WINDOW_MS = 10 * MINUTE_MS
 
 const NEW_TASK = 'A task of the new version'
+const ROLLBACK_STATES: Readonly<Record<OutcomeState, string>> = {
+  running: ' and is being rolled back',
+  succeeded: ' and was rolled back',
+  failed: ', and so has its rollback',
+  superseded: ', and its rollback did not finish',
+}
 
 /** Returns a service's most recent failed task since the given time. */
 export type LastFailure = (serviceId: string, sinceMs: number) => Task | undefined
@@ -198,10 +205,11 @@ function withoutEffects(cause: string): string {
 
 function stackRollback(
   context: DetectionContext,
-  { id: name, revisions }: Stack,
+  stack: Stack,
   summaries: readonly ServiceTaskSummary[],
   lastFailure: LastFailure,
 ): readonly Finding[] {
+  const { id: name, revisions } = stack
   const [failed, revision] = [revisions.at(-2), revisions.at(-1)]
   if (
     !revision ||
@@ -211,8 +219,9 @@ function stackRollback(
     return []
   if (revision.repeatedAtMs !== undefined) return []
   const key = `${name}@${revision.number}`
+  const title = `The deployment of stack ${name} has failed${ROLLBACK_STATES[revisionState(stack, revision)]}`
   const known = repeatIfOpen(context, troubleId('rolled-back', key))
-  if (known.length > 0) return known.map(each => ({ ...each, holdMs: 0, cause: withoutEffects(each.cause) }))
+  if (known.length > 0) return known.map(each => ({ ...each, title, holdMs: 0, cause: withoutEffects(each.cause) }))
   const [task] = summaries
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
@@ -227,7 +236,7 @@ function stackRollback(
       holdMs: 0,
       isEvent: true,
       taskId: task?.id,
-      title: `The deployment of stack ${name} has failed and was rolled back`,
+      title,
       cause: why ? `Service ${task.serviceAnnotations?.name} did not start. ${why.cause}` : `${who} did not start.`,
       remedy: `${why?.remedy ?? `See why in "shoal stack history ${name}".`} Then deploy a correction.`,
     },
