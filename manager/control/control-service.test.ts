@@ -752,10 +752,29 @@ test('service statuses count running, wanted and completed tasks', async () => {
     { task: { id: 'g', serviceId: 'g', desiredState: 'complete', status: { state: 'running' } } },
   ])
   assert.deepEqual(control.listServiceStatuses({ serviceIds: ['s1', 'j', 'g'] }).statuses, [
-    { serviceId: 's1', runningTasks: 2, desiredTasks: 3, completedTasks: 0 },
-    { serviceId: 'j', runningTasks: 0, desiredTasks: 1, completedTasks: 1 },
-    { serviceId: 'g', runningTasks: 1, desiredTasks: 1, completedTasks: 1 },
+    { serviceId: 's1', runningTasks: 2, desiredTasks: 3, completedTasks: 0, vacantNodeIds: [] },
+    { serviceId: 'j', runningTasks: 0, desiredTasks: 1, completedTasks: 1, vacantNodeIds: [] },
+    { serviceId: 'g', runningTasks: 1, desiredTasks: 1, completedTasks: 1, vacantNodeIds: [] },
   ])
+})
+
+test('the status of a global service names the nodes that should run it and do not', async () => {
+  const nodes = {
+    running: {},
+    failed: {},
+    drained: { spec: { availability: 'drain' } },
+    down: { status: { state: 'down' } },
+    excluded: {},
+  } as const
+  const { control } = await setUp([
+    { service: { id: 'g', spec: { global: {}, task: { placement: { constraints: ['node.id != excluded'] } } } } },
+    ...Object.entries(nodes).flatMap(([id, more]): Draft<StoreObject>[] => [
+      { node: { id, spec: { availability: 'active' }, status: { state: 'ready' }, ...more } },
+      { task: { id, nodeId: id, serviceId: 'g', desiredState: 'shutdown', status: { state: 'failed' } } },
+    ]),
+    { task: { id: 'new', nodeId: 'running', serviceId: 'g', desiredState: 'running', status: { state: 'running' } } },
+  ])
+  assert.deepEqual(control.listServiceStatuses({ serviceIds: ['g'] }).statuses[0]?.vacantNodeIds, ['failed'])
 })
 
 test('a watch sends its first version, then changes of the requested kinds with the old object', async () => {

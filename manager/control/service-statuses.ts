@@ -3,30 +3,31 @@ import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { occupiesSlot, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { onEligibleNodes } from '../store/eligible-nodes.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Task counts of `service ls`: running, desired and, for jobs, completed in the current iteration. */
 export function serviceStatusOf(view: StoreView, serviceId: string): ServiceStatus {
   const service = view.get('service', serviceId)
-  if (service === undefined) return { serviceId, runningTasks: 0, desiredTasks: 0, completedTasks: 0 }
+  const none = { serviceId, runningTasks: 0, desiredTasks: 0, completedTasks: 0, vacantNodeIds: [] }
+  if (service === undefined) return none
   const mode = serviceMode(service)
   const tasks = view.tasksOfService(serviceId)
   switch (mode) {
     case 'replicated':
       return {
-        serviceId,
+        ...none,
         runningTasks: countRunning(tasks),
         desiredTasks: replicasOf(service.spec),
         completedTasks: countCompleted(service, tasks),
       }
-    case 'global':
-      return {
-        serviceId,
-        runningTasks: countRunning(tasks),
-        // In a start-first update a node has two tasks for a while.
-        desiredTasks: new Set(tasks.filter(occupiesSlot).map(({ nodeId }) => nodeId)).size,
-        completedTasks: 0,
-      }
+    case 'global': {
+      // In a start-first update a node has two tasks for a while.
+      const occupied = new Set(tasks.filter(occupiesSlot).map(({ nodeId }) => nodeId))
+      const ended = tasks.filter(({ nodeId }) => !occupied.has(nodeId))
+      const vacantNodeIds = [...new Set(onEligibleNodes(view, service, ended).map(({ nodeId }) => nodeId))]
+      return { ...none, runningTasks: countRunning(tasks), desiredTasks: occupied.size, vacantNodeIds }
+    }
     case 'replicated-job':
       return { ...jobStatus(service, tasks), desiredTasks: jobSizeOf(service.spec?.replicatedJob).maxConcurrent }
     case 'global-job':
@@ -43,6 +44,7 @@ function jobStatus(service: Service, tasks: readonly Task[]): ServiceStatus {
     // Clients add the completed tasks to these.
     desiredTasks: current.filter(task => task.desiredState === 'complete' && stateOf(task) !== 'complete').length,
     completedTasks: current.filter(task => stateOf(task) === 'complete').length,
+    vacantNodeIds: [],
   }
 }
 

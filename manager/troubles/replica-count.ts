@@ -1,11 +1,11 @@
 import type { Service, Task } from '../../src/api/generated/objects.ts'
-import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/labels/depends-on.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { onEligibleNodes } from '../store/eligible-nodes.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { endedMs, startedMs } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, type DetectionContext } from './finding.ts'
@@ -40,15 +40,6 @@ export function countReplicas({ view, nowMs }: DetectionContext, summary: Servic
     : Math.max(0, replicasOf(service.spec) - (vacant.length - ended.length))
   const serving = Math.min(wanted, summary.serving - summary.restartedMs.filter(ms => nowMs - ms < MIN_READY_MS).length)
   return { serving, wanted, ended, figure: `${serving} of ${wanted} replicas serving` }
-}
-
-function onEligibleNodes(view: StoreView, { spec }: Service, tasks: readonly Task[]): readonly Task[] {
-  if (tasks.length === 0) return tasks
-  const isMet = compileConstraints(spec?.task?.placement?.constraints)
-  return tasks.filter(({ nodeId }) => {
-    const node = view.get('node', nodeId)
-    return node !== undefined && node.status?.state !== 'down' && node.spec?.availability === 'active' && isMet(node)
-  })
 }
 
 /** Whether the task has exited with 0 because its work is done. */

@@ -188,7 +188,7 @@ export class FakeControl implements ControlBackend {
   async serviceStatuses(ids: readonly string[]): Promise<readonly ServiceStatus[]> {
     return ids.map(serviceId => {
       const running = [...this.#objects.task.values()].filter(task => task.serviceId === serviceId).length
-      return { serviceId, runningTasks: running, desiredTasks: running, completedTasks: 0 }
+      return { serviceId, runningTasks: running, desiredTasks: running, completedTasks: 0, vacantNodeIds: [] }
     })
   }
 

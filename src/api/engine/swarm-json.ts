@@ -362,6 +362,8 @@ export interface Service {
     readonly RunningTasks?: number
     readonly DesiredTasks?: number
     readonly CompletedTasks?: number
+    /** Shoal extension, with `rollout`: the nodes that should run a global service, and whose last task has ended. */
+    readonly VacantNodes?: readonly string[]
   }
   readonly JobStatus?: {
     readonly JobIteration?: ObjectVersion | null

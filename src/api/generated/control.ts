@@ -150,6 +150,8 @@ export interface ServiceStatus {
   readonly runningTasks: number
   readonly desiredTasks: number
   readonly completedTasks: number
+  /** of a global service: the nodes that should run it, and whose last task has ended */
+  readonly vacantNodeIds: readonly string[]
 }
 
 export interface ListServiceStatusesRequest {

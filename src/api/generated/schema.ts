@@ -4399,6 +4399,11 @@ export const SCHEMA = {
         "completedTasks": {
          "type": "uint64",
          "id": 4
+        },
+        "vacantNodeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
         }
        }
       },

@@ -38,12 +38,17 @@ test('an unreplaced failed task, and a task without a suitable node, count as fa
 })
 
 test('a task that has failed for good is a failure, also if others run or it failed before the change', () => {
-  const tasks = [task('1', 'running'), task('2', 'failed', { Slot: 2 }, 'exit 1')]
+  const tasks = [task('1', 'running'), task('2', 'failed', { Slot: 2, NodeID: 'n2' }, 'exit 1')]
+  const ServiceStatus = { VacantNodes: ['n2'] }
   for (const Mode of [{ Replicated: { Replicas: 2 } }, { Global: {} }]) {
     const progress = (Condition: 'none' | 'any', all: readonly Task[], more: Service = {}) =>
-      progressOf({ Spec: { Name: 'web', Mode, TaskTemplate: { RestartPolicy: { Condition } } }, ...more }, all, {
-        ended: new Set(['2']),
-      })
+      progressOf(
+        { Spec: { Name: 'web', Mode, TaskTemplate: { RestartPolicy: { Condition } } }, ServiceStatus, ...more },
+        all,
+        {
+          ended: new Set(['2']),
+        },
+      )
     const { done, wanted, isDone, failure } = progress('none', tasks)
     assert.deepEqual([done, wanted, isDone, failure?.isFinal], [1, 2, false, true])
     assert.match(failure?.reason ?? '', /failed: exit 1; it is not restarted until you run shoal service restart web/)

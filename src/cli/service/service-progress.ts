@@ -160,7 +160,7 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
 }
 
-/** The last task of each slot or node, if it has failed and its restart policy has given up. */
+/** The last task of each slot or vacant node, if it has failed and its restart policy has given up. */
 function abandonedTasks(service: Service, tasks: readonly Task[]): readonly Task[] {
   const { Mode, Labels, TaskTemplate } = service.Spec ?? {}
   const { Condition, MaxAttempts = 0 } = TaskTemplate?.RestartPolicy ?? {}
@@ -169,6 +169,7 @@ function abandonedTasks(service: Service, tasks: readonly Task[]): readonly Task
   return [...groupBy(tasks, ({ Slot, NodeID }) => Slot || NodeID).values()]
     .flatMap(ofSlot => (ofSlot.some(isLive) ? [] : (lastUpdatedTask(ofSlot) ?? [])))
     .filter(task => task.DesiredState === 'shutdown' && hasFailed(service, task))
+    .filter(({ NodeID = '' }) => Mode?.Global == null || service.ServiceStatus?.VacantNodes?.includes(NodeID))
 }
 
 function abandonedFailure(service: Service, abandoned: readonly Task[]): ServiceFailure | undefined {

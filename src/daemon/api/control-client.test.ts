@@ -75,7 +75,7 @@ test('the control client answers as a worker when the leader has already demoted
 
 test('the control client asks for task counts apart when the leader lists services without them', async () => {
   const asked: string[] = []
-  const status = { serviceId: 's1', runningTasks: 1, desiredTasks: 2, completedTasks: 0 }
+  const status = { serviceId: 's1', runningTasks: 1, desiredTasks: 2, completedTasks: 0, vacantNodeIds: [] }
   const listOf = async (statuses: readonly ServiceStatus[]): Promise<unknown> => {
     const { backend } = setUp([], async ({ path }) => {
       asked.push(path.slice(path.indexOf('/') + 1))

@@ -43,6 +43,7 @@ export function serviceToJson(service: Service, view: ServiceView = {}): Service
             RunningTasks: view.status.runningTasks,
             DesiredTasks: view.status.desiredTasks,
             CompletedTasks: view.status.completedTasks,
+            ...(view.withRollout === true && { VacantNodes: view.status.vacantNodeIds }),
           },
     JobStatus: jobStatusToJson(service.jobStatus),
     ...(view.withRollout === true && { Rollout: outcomeToJson(service.rollout) }),

@@ -1,3 +1,4 @@
+import { make } from '../../api/codec/codec.ts'
 import type { Answers } from '../../api/engine/answers.ts'
 import type { ServiceSpec as ServiceSpecJson } from '../../api/engine/swarm-json.ts'
 import type { ServiceSpec } from '../../api/generated/specs.ts'
@@ -62,7 +63,7 @@ async function list(
   return array(services, service =>
     serviceToJson(service, {
       withRollout: query.flag('rollout'),
-      status: byId.get(service.id) ?? { serviceId: service.id, runningTasks: 0, desiredTasks: 0, completedTasks: 0 },
+      status: byId.get(service.id) ?? make('ServiceStatus', { serviceId: service.id }),
     }),
   )
 }

@@ -38,6 +38,9 @@ test('a service has not converged if its update has stopped, or no node runs it'
   const restart = async (more: Service, tasks: readonly Task[]): Promise<string> =>
     outputOf('service restart web', serviceAnswers({ ...WEB, ...more }, tasks))
   assert.match(await restart({}, [TASK]), /Service web converged/)
+  const global = { ...SPEC, Mode: { Global: {} }, TaskTemplate: { RestartPolicy: { Condition: 'none' } } } as const
+  const failed: Task = { ID: 'u', NodeID: 'other', DesiredState: 'shutdown', Status: { State: 'failed', Err: 'why' } }
+  assert.match(await restart({ Spec: global, ServiceStatus: { VacantNodes: [] } }, [TASK, failed]), /converged/)
   const failures = [
     [{ UpdateStatus: { State: 'paused', Message: 'why' } }, [TASK], /its update has stopped/],
     [{ UpdateStatus: { State: 'rollback_completed', Message: 'why' } }, [TASK], /its update was rolled back/],
@@ -48,11 +51,7 @@ test('a service has not converged if its update has stopped, or no node runs it'
       [],
       /: why;/,
     ],
-    [
-      { Spec: { ...SPEC, Mode: { Global: {} }, TaskTemplate: { RestartPolicy: { Condition: 'none' } } } },
-      [TASK, { ID: 'u', NodeID: 'other', DesiredState: 'shutdown', Status: { State: 'failed', Err: 'why' } }],
-      /failed: why; it is not restarted/,
-    ],
+    [{ Spec: global, ServiceStatus: { VacantNodes: ['other'] } }, [TASK, failed], /failed: why; it is not restarted/],
   ] as const
   for (const [more, tasks, expected] of failures) {
     const output = await restart(more, tasks)

@@ -33,7 +33,13 @@ function ingressOf({ labels = ON, services, certificates = [], nodes = [READY], 
   const objects = {
     cluster: make('Cluster', { spec: { annotations: { name: 'default', labels } } }),
     services,
-    statuses: services.map(({ id }) => ({ serviceId: id, runningTasks: running, desiredTasks: 1, completedTasks: 0 })),
+    statuses: services.map(({ id }) => ({
+      serviceId: id,
+      runningTasks: running,
+      desiredTasks: 1,
+      completedTasks: 0,
+      vacantNodeIds: [],
+    })),
     nodes: nodes.map(node => make('Node', node)),
     secrets: certificates.map(certificate =>
       make('Secret', {

@@ -86,6 +86,21 @@ test('a start-first update leaves one replica on each node, although one node is
   await lab.ok(1, 'service', 'rm', 'busy', 'pair')
 })
 
+test('a global task that has failed for good fails a wait only while its node should run it', async () => {
+  const run = ['--env', 'NODE={{.Node.Hostname}}', 'busybox', 'sh', '-c', '[ $NODE = h1 ] && exec sleep 1000']
+  const once = ['--mode', 'global', '--restart-condition', 'none', '--update-monitor', '1s', '--init']
+  await lab.ok(1, 'service', 'create', '-d', '--name', 'once', ...once, ...run)
+  await errorOf('once')
+  const failed = await lab.shoal(1, 'service', 'update', '--label-add', 'try=1', 'once')
+  assert.equal(failed.status, 1)
+  assert.match(failed.stderr, /it is not restarted until you run shoal service restart once/)
+  await lab.ok(1, 'node', 'update', '--availability', 'drain', 'h2')
+  const drained = await lab.shoal(1, 'service', 'update', '--label-add', 'try=2', 'once')
+  assert.equal(drained.status, 0, drained.stderr)
+  await lab.ok(1, 'node', 'update', '--availability', 'active', 'h2')
+  await lab.ok(1, 'service', 'rm', 'once')
+})
+
 test('shoal task why lists the reasons of a waiting task node by node, on every manager', async () => {
   await create('greedy', '--reserve-memory', '900g', '--constraint', 'node.labels.zone == a')
   assert.match(await errorOf('greedy'), /^"?no suitable node \(insufficient resources on 2 nodes\)"?$/)
