@@ -28,29 +28,31 @@ test('the update goes on with the tasks that it has, and no request fails once t
     return tasks.split('\n').flatMap(line => (line.includes('VERSION=two') ? line.split('|', 1) : []))
   }
   let first = ''
-  const restart = { from: '', to: '' }
+  const restart = { fromMs: 0, toMs: 0 }
   const traffic = await shop.underTraffic(async () => {
     shop.override({ services: { web: { deploy, environment: { VERSION: 'two' } } } })
     await shop.up('--detach')
     await shop.waitFor('one new task runs', async () =>
       assert.match((first = (await updated()).join()), /^\w+ running$/),
     )
-    restart.from = new Date().toISOString()
+    restart.fromMs = Date.now()
     await lab.lab('kill', '1')
     await lab.start(1)
     await shop.waitFor('names resolve again', async () => shop.site.json('/orders'))
-    restart.to = new Date().toISOString()
+    restart.toMs = Date.now()
     platform.program = resolve('deploy/bin/shoal')
     await shop.waitFor('revision 2 succeeds', async () =>
       assert.match(await shop.ok('stack', 'history', 'shop'), /^2 .* succeeded/m),
     )
   })
   t.diagnostic(traffic.summary())
-  // The shop looks up its database for each request, and the daemon is its name server.
-  assert.deepEqual(
-    traffic.failures.filter(failure => failure < restart.from || failure > restart.to),
-    [],
-  )
+  // The shop looks up its database for each request, and the daemon is its name server. A lookup that was lost fails
+  // five seconds later, when the daemon may be back.
+  const isOutsideRestart = (failure: string): boolean => {
+    const [ended = '', , tookMs] = failure.split(' ')
+    return Date.parse(ended) < restart.fromMs || Date.parse(ended) - Number(tookMs) > restart.toMs
+  }
+  assert.deepEqual(traffic.failures.filter(isOutsideRestart), [])
   const tasks = await updated()
   assert.deepEqual([tasks.map(task => task.split(' ')[1]), tasks.includes(first)], [Array(3).fill('running'), true])
   await shop.verify()
