@@ -33,6 +33,8 @@ key="$SHOAL_MACHINES/key"
 MIB=1024
 # A busy machine emulates so slowly that a service may take minutes to start.
 KERNEL_OPTIONS='root=/dev/vda rw net.ifnames=0 mitigations=off systemd.default_timeout_start_sec=900'
+# A panic reboots, which ends qemu. It would otherwise spin, while the lab waits for an answer.
+KERNEL_OPTIONS+=' panic=-1'
 # Of a machine that does not know yet which one it is.
 NEWBORN=0
 
@@ -55,14 +57,17 @@ enter() {
   local i=$1; shift
   ip netns exec "$lan" ssh "${ssh_options[@]}" -o ControlPath="$(folder "$i")/ssh" "root@$(address "$i")" -- "$@"
 }
-# await I [FOLDER-OF]: until machine I answers; a newborn one is powered on as another.
-await() {
-  local dir; dir=$(folder "${2:-$1}")
+# answers I [FOLDER-OF]: waits until machine I answers; a newborn one is powered on as another.
+answers() {
   for _ in $(seq 300); do
     if enter "$1" true 2>/dev/null; then return; fi
     is_on "${2:-$1}" || break
     sleep 0.5
   done
+  return 1
+}
+fail_boot() {
+  local dir; dir=$(folder "$1")
   cat "$dir/qemu.log" >&2; tail -5 "$dir/console" >&2
   echo "machine $1 did not come up; its screen: $dir/console" >&2; exit 1
 }
@@ -90,6 +95,18 @@ power_on() {
   cat "$dir/qemu.log" >&2; echo 'qemu did not start' >&2; exit 1
 }
 
+# start AS I KIND MIB DISK QEMU-OPTION…: powers machine I on, and waits until it answers as machine AS.
+# A booting kernel patches its code behind breakpoints. Under qemu's threads it now and then dies of one that is gone.
+start() {
+  local as=$1; shift
+  for _ in 1 2 3; do
+    power_on "$@"
+    if answers "$as" "$1"; then return; fi
+    if is_on "$1" || ! grep -q 'int3: ' "$(folder "$1")/console"; then break; fi
+  done
+  fail_boot "$1"
+}
+
 # Once for all labs: a kind's disk, and what a machine with it has in its memory when it has just booted.
 make() {
   local kind=$1 store="$SHOAL_MACHINES/$1" dir made_by; dir=$(folder $NEWBORN)
@@ -114,8 +131,7 @@ make() {
     rm -f "$dir/orders"; mkfifo "$dir/orders"
     # Opened for both directions, so that neither end waits for the other.
     exec 9<>"$dir/orders"
-    power_on $NEWBORN "$kind" $MIB "$store/booted.disk" -monitor stdio <&9
-    await $NEWBORN
+    start $NEWBORN $NEWBORN "$kind" $MIB "$store/booted.disk" -monitor stdio <&9
     enter $NEWBORN 'systemctl is-system-running --wait; sync' >&2 || true
     printf '%s\n' "migrate \"exec:cat >$store/booted.memory\"" quit >&9
     await_off $NEWBORN
@@ -173,7 +189,7 @@ boot() {
     fi
     LAB=$LAB bash "$here/machine-container.sh" boot "$i" "$dir"
   elif [ -e "$dir/disk" ]; then
-    power_on "$i" "$kind" "$mib" "$dir/disk" -monitor none </dev/null
+    start "$i" "$i" "$kind" "$mib" "$dir/disk" -monitor none </dev/null
   else
     bash "$here/../setup/install.sh" machine >&2
     [ "$kind" != arm64 ] || bash "$here/../setup/install.sh" arm64 >&2
@@ -188,12 +204,11 @@ boot() {
     ip -n "$lan" link set br0 type bridge fdb_flush
     local incoming=(-incoming "exec:cat $store/booted.memory")
     [ "$mib" = $MIB ] || incoming=()
-    power_on "$i" "$kind" "$mib" "$dir/disk" -monitor none "${incoming[@]}" </dev/null
-    await $NEWBORN "$i"
+    start $NEWBORN "$i" "$kind" "$mib" "$dir/disk" -monitor none "${incoming[@]}" </dev/null
     christen "$i" "$kind"
     exec 8>&-
   fi
-  await "$i"
+  answers "$i" || fail_boot "$i"
   # The next commands go through this connection: to make one takes a second there.
   ip netns exec "$lan" ssh "${ssh_options[@]}" -o ControlPath="$dir/ssh" -o ServerAliveInterval=15 -MNf \
     "root@$(address "$i")" </dev/null >/dev/null 2>&1
