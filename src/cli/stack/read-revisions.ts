@@ -28,9 +28,16 @@ export interface RevisionState {
   readonly isOutdated: boolean
 }
 
+/** A deployment has made its revision, which was replaced or removed before its rollout had ended. */
+export class RevisionLostError extends ShoalError {
+  constructor(message: string) {
+    super('conflict', 'stack-changed', message)
+  }
+}
+
 /**
  * @param createdAt from an earlier call; distinguishes the revision from one of the same number in a recreated stack
- * @throws ShoalError `stack-changed` if the revision was replaced before it had ended
+ * @throws RevisionLostError
  */
 export async function readOutcome(
   context: CliContext,
@@ -48,5 +55,5 @@ export async function readOutcome(
     newer === undefined
       ? `this deployment (revision ${number}) has ended, because ${outcome?.Reason ?? 'its stack was removed'}`
       : `revision ${newer.Number} of the stack ${stack} has replaced this deployment (revision ${number})`
-  throw new ShoalError('conflict', 'stack-changed', `${what}; see shoal stack history ${stack}`)
+  throw new RevisionLostError(`${what}; see shoal stack history ${stack}`)
 }

@@ -3,7 +3,7 @@ import { sentence, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
 import { awaitDeployment, DeploymentFailed } from '../../../cli/stack/await-deployment.ts'
-import { readRevisions } from '../../../cli/stack/read-revisions.ts'
+import { readRevisions, RevisionLostError } from '../../../cli/stack/read-revisions.ts'
 import { AddressFailure } from '../../../cli/stack/read-addresses.ts'
 import { StartFailure } from '../../../cli/stack/start-failure.ts'
 import { UnconfirmedRisksError, type Risk } from '../../../cli/up/check-plan.ts'
@@ -84,7 +84,12 @@ export function explainFailure(error: unknown): Failure {
     case 'ingress-off':
       return { reason: 'It has host names, and the HTTP ingress is off.', retry: 'always' }
     case 'stack-changed':
-      return { reason: 'Somebody else has changed the stack meanwhile.', retry: 'always' }
+      return {
+        reason: 'Somebody else has changed the stack meanwhile.',
+        retry: 'always',
+        // A removed stack has no revision left from which the leader could tell this.
+        hasTouched: error instanceof RevisionLostError,
+      }
     case 'out-of-scope':
       return NOT_ALLOWED
     case 'api-error':
