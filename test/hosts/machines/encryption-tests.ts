@@ -105,14 +105,17 @@ export function encryptionTests(
     'an encrypted network drops frames from outside that carry its id, a plain one takes them',
     options,
     async () => {
+      // With closed ports, the firewall would drop the frames of both networks.
+      await cluster().sh(1, 'shoal swarm update --closed-ports false')
       const before = { sealed: await received(SEALED), open: await received(OPEN) }
+      await eventually('they reach the plain network', WAIT_MS, async () => {
+        await sendFromOutside(OPEN)
+        return (await received(OPEN)) > before.open ? true : undefined
+      })
       await sendFromOutside(SEALED)
-      await sendFromOutside(OPEN)
-      await eventually('they reach the plain network', WAIT_MS, async () =>
-        (await received(OPEN)) > before.open ? true : undefined,
-      )
       assert.equal(await received(SEALED), before.sealed)
       await ask(SEALED)
+      await cluster().sh(1, 'shoal swarm update --closed-ports true')
     },
   )
 
