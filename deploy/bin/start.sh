@@ -54,6 +54,11 @@ TEXT
 if [ -e "$LAB_DIR/dashboard" ] && on 1 version &>/dev/null; then
   on 1 node ls
   on 1 stack services demo
+  # Both lists also come without a leader, from the last known state.
+  for i in $(seq $hosts); do
+    on "$i" version &>/dev/null ||
+      { echo "The demo exists, but host h$i does not answer. To start it, run: $in_lab$lab start $i" >&2; exit 1; }
+  done
   echo "The cluster is running already (state in $LAB_DIR)."
   next_steps
   exit 0

@@ -52,6 +52,12 @@ test('the demo runs in a container, publishes its dashboard, and its printed com
   assert.match(page, /<title>Shoal/)
   assert.notEqual((await peer.lab('client', ...CURL, 'http://10.99.0.1:7500/')).status, 0)
   assert.match(await sh(said.match(/^ {2}docker exec .*/gm)?.join('\n') ?? ''), /^welcome from/m)
+  const startAgain = 'docker exec shoal-demo bash deploy/bin/start.sh'
+  assert.match(await sh(startAgain), /^The cluster is running already/m, 'a second start finds the demo')
+  await sh('docker exec shoal-demo deploy/lab/lab.sh kill 2')
+  const damaged = await sh(`${startAgain} 2>&1 || echo failed`)
+  assert.match(damaged, /host h2 does not answer.* start 2\n[^]*failed$/)
+  assert.doesNotMatch(damaged, /running already/)
   process.kill(-Number(demo.pid), 'SIGINT')
   await ended
   await eventually(
