@@ -129,13 +129,15 @@ function findFailure(
   const job = isWaiting ? plan.order?.failedJob : undefined
   if (job !== undefined)
     return { reason: `it waits for ${nameOf(job)}, which has failed`, taskId: rolloutOf(job).taskId }
-  const unplaced = live.find(
-    task =>
-      isUnplaced(task) && stateOf(task) === 'pending' && !unavailableVolumeIn(task.status?.err ?? '').isInTransfer,
-  )
+  const unplaced = live.find(task => isUnplaced(task) && lacksNode(task))
   if (unplaced === undefined || mayGetRoom(plan)) return undefined
   const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), rollout.startedAtMs) + UNPLACED_TIMEOUT_MS)
   return isEarly ? undefined : taskFailure(unplaced, `has ${unplaced.status?.err}`)
+}
+
+/** Whether the task is pending, and not just until its volume has been transferred. */
+function lacksNode(task: Task): boolean {
+  return stateOf(task) === 'pending' && !unavailableVolumeIn(task.status?.err ?? '').isInTransfer
 }
 
 /**
@@ -162,9 +164,9 @@ function findStall(
   if (isRolling(plan.service) || live.some(isJob ? isStarted : isInitializing)) return undefined
   // Restarts and scheduled runs are no progress.
   const firstTasks = plan.tasks().filter(({ restart }) => restart === undefined && plan.service.schedule === undefined)
-  // Neither is a new reason for which a task lacks its addresses.
+  // Neither is a new reason for which a task lacks its addresses or its node.
   const advancedAtMs = (task: Task): number =>
-    stateOf(task) === 'new' ? task.meta?.createdAtMs || plan.nowMs : changedAtMs(task)
+    stateOf(task) === 'new' || lacksNode(task) ? task.meta?.createdAtMs || plan.nowMs : changedAtMs(task)
   const progressMs = firstTasks.reduce((ms, task) => Math.max(ms, advancedAtMs(task)), rollout.startedAtMs)
   const timeout = missedTimeout(plan, progressMs)
   if (timeout === undefined) return undefined
