@@ -138,13 +138,15 @@ export function largeStreamTests(labOf: () => Lab): void {
     )
     const refused = await lab.dockerWith({}, 1, 'cp', join(folder, 'data'), 'store:/proc/nowhere/x')
     assert.equal(refused.status, 1)
+    // Uploads into one folder would race for the same file.
+    await lab.ok(1, 'exec', 'store', 'mkdir', '/tmp/0', '/tmp/1', '/tmp/2')
     const answers = await Promise.all(
-      [tar('data', 'small'), tar('small', 'data'), tar('data').subarray(0, BYTES / 2)].map(archive =>
-        put(lab.socket(1), '/v1.44/containers/store/archive?path=/tmp', archive),
+      [tar('data', 'small'), tar('small', 'data'), tar('data').subarray(0, BYTES / 2)].map((archive, at) =>
+        put(lab.socket(1), `/v1.44/containers/store/archive?path=/tmp/${at}`, archive),
       ),
     )
     assert.deepEqual(
-      answers.map(({ status, text }) => [status, /outside of where|unexpected EOF/.exec(text)?.[0]]),
+      answers.map(({ status, text }) => [status, /outside of where|unexpected EOF/.exec(text)?.[0] ?? text]),
       [
         [400, 'outside of where'],
         [400, 'outside of where'],
