@@ -5,9 +5,10 @@ import { missingEvents } from '../sim-events.ts'
 import { WORLD_FEATURES } from './features.ts'
 import { repeatCommand, runSeeds } from './run-seeds.ts'
 import { StoryPool } from './story-pool.ts'
-import { drawStory } from './story.ts'
+import { drawStory, type Story } from './story.ts'
 
 const SEEDS = 12
+const STORIES_MIN = 10
 /** A workload that has gone tame proves nothing. */
 const LEAST = {
   'step: stack deploy': 20,
@@ -33,11 +34,23 @@ test('a story is played in the same way each time', async () => {
   assert.equal((await pool.play({ story })).fingerprint, (await pool.play({ story })).fingerprint)
 })
 
-test("a quarter of CI's seeds restore a stack and a whole cluster from scheduled backups", () => {
+function drawStoriesOfCi(): readonly Story[] {
   const [from = 0, count = 0] = SEED_RANGE.map(Number).filter(Number.isInteger)
-  const stories = Array.from({ length: count }, (_, at) => drawStory(from + at, WORLD_FEATURES))
+  return Array.from({ length: count }, (_, at) => drawStory(from + at, WORLD_FEATURES))
+}
+
+// A feature that excludes others can take all the seeds of one of them.
+test(`each feature is in at least ${STORIES_MIN} of CI's seeds`, () => {
+  const stories = drawStoriesOfCi()
+  const isRare = (name: string): boolean =>
+    stories.filter(({ features }) => features?.includes(name)).length < STORIES_MIN
+  assert.deepEqual(WORLD_FEATURES.map(({ name }) => name).filter(isRare), [])
+})
+
+test("a quarter of CI's seeds restore a stack and a whole cluster from scheduled backups", () => {
+  const stories = drawStoriesOfCi()
   const restoring = stories.filter(({ steps }) =>
     ['backup restore --stack', 'backup after a total loss'].every(wanted => steps.some(({ kind }) => kind === wanted)),
   )
-  assert(restoring.length >= count / 4, `${restoring.length} of ${count}`)
+  assert(restoring.length >= stories.length / 4, `${restoring.length} of ${stories.length}`)
 })

@@ -39,7 +39,7 @@ export const COMPOSE: WorldFeature = {
   name: 'compose',
   covers: ['removed-services'],
   share: 0,
-  inEveryNthSeed: 8,
+  inEveryNthSeed: 5,
   actions: [
     action<Edition>({
       kind: UP,
