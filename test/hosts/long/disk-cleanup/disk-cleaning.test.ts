@@ -68,6 +68,14 @@ async function update(service: string, tag: string, bytes = MB): Promise<string>
   return untilRuns(service, tag)
 }
 
+/** Until an update has completed, the version before it is the last good one, whose image stays for a rollback. */
+async function untilUpdated(service: string): Promise<void> {
+  await eventually(`the update of ${service} has completed`, WAIT_MS, async () => {
+    const state = await lab.ok(MANAGER, 'service', 'inspect', '-f', '{{.UpdateStatus.State}}', service)
+    return state === 'completed' || undefined
+  })
+}
+
 async function remove(service: string): Promise<void> {
   await lab.ok(MANAGER, 'service', 'rm', service)
   await eventually(`${service} is gone`, WAIT_MS, async () =>
@@ -107,6 +115,7 @@ test('200 deployments never fill the disk, break no pull, and each cleaning says
     let fullest = 0
     for (let count = 1; count < 200; count++) {
       await update('web', `v${count}`, 3 * MB)
+      if (count === 1) await untilUpdated('web')
       fullest = Math.max(fullest, disk.use.percent)
     }
     assert.ok(fullest < 95, `${fullest} % were used`)
@@ -173,6 +182,7 @@ test('what users brought survives a full disk, and so do images of unknown origi
 test('a service and a stack roll back after a cleaning while the registry is down', async () => {
   const forgotten = await create('api', 'a1')
   await update('api', 'a2')
+  await untilUpdated('api')
   await update('api', 'a3')
   const file = join(lab.folder, 'stack.yaml')
   for (const tag of ['s1', 's2', 's3']) {
@@ -234,9 +244,11 @@ test('a disk that others have filled does not cost the build cache again and aga
 })
 
 test('a shortage of inodes is cleaned as one of bytes', async () => {
-  const many = 'mkdir /many && cd /many && seq 8500 | xargs touch'
+  const many = 'mkdir /many && cd /many && seq 6500 | xargs touch'
   const replaced = await build('classic', ['-t', 'many'], many)
   await build('classic', ['-t', 'many'], many)
+  // The shortage comes after the builds. A cleaning during the second could not take the first one's image yet.
+  for (let count = 0; disk.use.inodesPercent < 85; count++) writeFileSync(join(disk.folder, `inode${count}`), '')
   await eventually('inodes are free', WAIT_MS, async () => {
     assert.equal(await has(replaced), false)
     return disk.use.inodesPercent < 70 || undefined
