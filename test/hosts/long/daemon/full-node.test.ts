@@ -104,6 +104,10 @@ test('new tasks go to other nodes, or say why they wait', async () => {
 })
 
 test('the node scales down, serves logs, new ports and new host names, and keeps its session', async () => {
+  // The report of a failed cleaning changes the node's description, which takes a new session.
+  await eventually('h2 has reported that cleaning does not help', WAIT_MS, async () =>
+    /the disk is nearly full[^]*session begins/.test(lab.log(2)) ? true : undefined,
+  )
   const before = sessions()
   // Larger than the free part of the last block of the agent's store.
   await lab.ok(1, 'service', 'update', '-d', '--replicas', '2', '--label-add', `pad=${'x'.repeat(9000)}`, 'quiet')
