@@ -60,6 +60,8 @@ export const EXEC_CASES: readonly Scenario[] = [
       { line: 'exec -t ~c tty' },
       { line: 'exec --tty ~c sh -c "echo $TERM"' },
       { line: 'exec -it ~c tty', tty: true, only: /^\/dev\/pts\// },
+      // The client resizes the terminal after the start, which a quick command does not outlive.
+      { line: 'exec -it ~c sleep 3', tty: true },
       'exec -it ~c true',
       { line: 'exec -t ~c nosuch', tty: true },
       { line: 'exec -it -w /nosuch ~c pwd', tty: true },
