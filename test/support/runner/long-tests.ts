@@ -228,7 +228,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/simulation', {
     covers: 'manager agent/* test/simulation',
-    tests: 'simulation:100 simulation-plants:75 world-plants:600',
+    tests: 'simulation:100 simulation-plants:75 world-plants:300',
   }),
   row('upgrade', {
     covers: 'proto src/api manager/store manager/feature src/features/*',
