@@ -3,7 +3,15 @@
  * new leader continues from any of them. slot-steps.ts has the next step of each (docs/architecture/slots.md).
  */
 import type { Task } from '../../src/api/generated/objects.ts'
-import { hasEndedByItself, isTaskHealthy, isUnplaced, occupiesNode } from '../../src/api/swarm/task-state.ts'
+import {
+  hasEndedByItself,
+  isTaskHealthy,
+  isUnplaced,
+  occupiesNode,
+  occupiesSlot,
+} from '../../src/api/swarm/task-state.ts'
+import { isRolling } from '../../src/api/swarm/update-state.ts'
+import { servingSinceMs } from '../store/verdict.ts'
 import { drainDeadlineMs, finishDeadlineMs, hasSuccessorFailed, isDisplaced, isLeaving } from './leave-node.ts'
 import { moveState } from './move-task.ts'
 import { templateFor } from './replacement-template.ts'
@@ -106,13 +114,22 @@ function hasNoRoom(plan: ServicePlan, holder: Task, successor: Task): boolean {
 /** The state of a slot with one task or none: `outdated` if that has an earlier version, and otherwise `state`. */
 function outdatedOr(plan: ServicePlan, slot: Slot, state: WaitingState): WaitingState {
   const { task, untilMs } = state
-  if (!plan.isDirty(task) || isPaused(plan, slot)) return state
+  if (!(plan.isDirty(task) || hasGivenWay(plan, task)) || isPaused(plan, slot)) return state
   // A task that relieves one on a drained node first gets the place that is kept for it.
   if (task.restart?.besideSinceMs !== undefined && needsPlaceOfPredecessor(task) && !occupiesNode(task)) return state
   // Each slot is tried once, and again after a resume. The HTTP ingress may have been turned on since the attempt.
   const isAttempt = (each: Task): boolean =>
     hasEndedByItself(each) && isOwn(plan, each) && !isAccepted(plan, each) && !lacksIngress(plan.service, each)
   return { name: slot.tasks.some(isAttempt) ? 'tried' : 'outdated', task, untilMs }
+}
+
+/**
+ * Whether the running update's task was stopped before it served, as for an old task that had to stay. If that one
+ * then ends without a restart, only the update can fill the slot. A migration must not start twice.
+ */
+function hasGivenWay(plan: ServicePlan, task: Task): boolean {
+  if (occupiesSlot(task) || hasEndedByItself(task) || servingSinceMs(task) !== undefined) return false
+  return isRolling(plan.service) && isOwn(plan, task) && !plan.isMigration
 }
 
 /**
