@@ -7,7 +7,6 @@ import { linkOf, macOf, UPLINK } from './network.ts'
 import type { Programs } from './programs.ts'
 
 const SOCKET_TIMEOUT_MS = 5000
-const START_TIMEOUT_MS = 60_000
 
 export interface Hardware {
   readonly cpus: number
@@ -53,7 +52,7 @@ export async function startQemu(
   ]
   signal.throwIfAborted()
   // The start is not interrupted. qemu would look as if it ran, and end when it notices that its parent is gone.
-  await programs.run('qemu-system-x86_64', options.flat(), AbortSignal.timeout(START_TIMEOUT_MS))
+  await programs.run('qemu-system-x86_64', options.flat(), new AbortController().signal)
   // Make the PID file world-readable, so that users other than root can query the machine's state.
   await chmod(join(folder, 'pid'), 0o644)
 }
