@@ -50,7 +50,9 @@ export async function startQemu(
     ['-netdev', `user,id=uplink,net=${UPLINK.subnet},ipv6=off`],
     ['-device', `virtio-net-pci,netdev=uplink,romfile=,mac=${UPLINK.mac}`],
   ]
-  await programs.run('qemu-system-x86_64', options.flat(), signal)
+  signal.throwIfAborted()
+  // The start is not interrupted. qemu would look as if it ran, and end when it notices that its parent is gone.
+  await programs.run('qemu-system-x86_64', options.flat(), new AbortController().signal)
   // Make the PID file world-readable, so that users other than root can query the machine's state.
   await chmod(join(folder, 'pid'), 0o644)
 }
