@@ -185,7 +185,7 @@ async function orderOf(request: ApiRequest, action: BackupAction): Promise<Backu
 }
 
 /** @param scope the stacks of a deployer, who learns nothing about the others or about the repository */
-function overviewJson(
+export function overviewJson(
   { plan, stacks, running, runs, overdue, leftOut, data }: BackupOverview,
   scope: readonly string[] | undefined,
 ): BackupOverviewJson {
@@ -201,7 +201,7 @@ function overviewJson(
       plan.failure?.message ?? [],
       overdue.map(text => `overdue: ${text}`),
       plan.retentionFailure === undefined ? [] : `old backups were not removed: ${plan.retentionFailure.message}`,
-      plan.testFailure?.message ?? [],
+      plan.testFailure === undefined ? [] : `the test has failed: ${plan.testFailure.message}`,
       plan.isOnSameDisk ? SAME_DISK_WARNING : [],
     ].flat(),
   }
