@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import type { Output } from '../../support/lab.ts'
+import { eventually } from '../../support/until.ts'
 import { follow, readPage } from '../long/manual/reader/follow.ts'
 import { Machines, succeeded, TEST_MS, whyNoMachines } from './machines.ts'
 import { LAB_KEY, SshUser } from './ssh-user.ts'
@@ -31,7 +32,11 @@ const type = async (line: string): Promise<Output> =>
 
 test('docs/guide/quickstart.md works for a user with sudo', options, async () => {
   const address = machines.address(1)
-  assert.match((await type(`ssh root@${address} true`)).stdout, /Permission denied/)
+  // sshd refuses connections while it reloads.
+  await eventually('root may not log in', 60_000, async () => {
+    assert.match((await type(`ssh root@${address} true`)).stdout, /Permission denied/)
+    return true
+  })
   const standIns = { 'root@': 'admin@', '192.0.2.11': address, 'tern ': 'm1   ', 'curl ': "curl -sS --noproxy '*' " }
   await follow(
     readPage('quickstart'),
