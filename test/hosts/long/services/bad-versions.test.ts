@@ -167,6 +167,15 @@ function stateOf({ UpdateStatus, Spec }: Service): string {
   return UpdateStatus?.State ?? (versionIn(Spec?.TaskTemplate) === 'good' ? 'rollback_completed' : 'none')
 }
 
+/** The update's status and all tasks, for the message of a failure. */
+async function historyOf({ ID = '', UpdateStatus }: Service): Promise<string> {
+  const tasks = await api.get('/tasks', { filters: JSON.stringify({ service: [ID] }) })
+  const lines = tasks.map(({ Slot, Spec, CreatedAt, Status }) =>
+    [Slot, versionIn(Spec), CreatedAt, Status?.State, Status?.Timestamp, Status?.Err].join(' '),
+  )
+  return [UpdateStatus?.Message, ...lines.toSorted()].join('\n')
+}
+
 const countGood = (versions: readonly string[]): number => versions.filter(version => version === 'good').length
 
 /** Another bad version, of a kind that looks healthy at first. */
@@ -258,9 +267,9 @@ for (const [round, [what, interfere]] of Object.entries(INTERFERENCES).entries()
     for (const { cell, service } of rows) {
       const isPaused = table.actionOf(cell) === 'pause'
       assert.ok((table.fewest.get(cell.key) ?? 0) > 0, `${cell.key} has always had a good task`)
-      const isNearlyWhole = async (): Promise<true | undefined> =>
+      const isNearlyWhole = async (): Promise<true> =>
         (await table.observe()).some(row => row.cell === cell && countGood(row.versions) >= replicasOf(service) - 1) ||
-        undefined
+        assert.fail(await historyOf(service))
       await eventually(`${cell.key} lacks at most one replica`, 60_000, isNearlyWhole)
       assert.deepEqual(
         [cell.key, stateOf(service), versionIn(service.Spec?.TaskTemplate) === 'good', replicasOf(service)],
