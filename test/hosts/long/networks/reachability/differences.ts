@@ -122,6 +122,20 @@ export const INTENDED: readonly Intended[] = [
       ),
   },
   {
+    reason: 'While DOCKER-USER has rules, only the host may use the relay from IPv6, which bypasses them (D-941).',
+    matches: ({ layout, probe: { from, to, family, port }, shoal }) =>
+      shoal === undefined &&
+      family === 6 &&
+      from.name !== 'h1' &&
+      to.owner === 'h1' &&
+      userRules(layout, 4).length + userRules(layout, 6).length > 0 &&
+      layout.members.some(
+        ({ networks, ports }) =>
+          ports.some(({ published }) => published === port) &&
+          networks.some(({ hasIpv6, isInternal }) => !hasIpv6 && !isInternal),
+      ),
+  },
+  {
     reason: 'Ports of the routing mesh answer over IPv6 too, where those of Docker hang (D-941).',
     matches: ({ layout, probe: { to, family, port }, shoal }) =>
       family === 6 &&
