@@ -68,7 +68,9 @@ function recordChange(
   if (state !== 'running' && state !== 'succeeded') {
     const isRetry = state === 'failed' && request.content !== undefined
     const silent = isRetry ? blamedService(stored) : undefined
-    const awaited = [...new Set([...awaitedServices(tx, changes, isRetry, nowMs), ...(silent ? [silent] : [])])]
+    const unmended = request.content === undefined ? unmendedServices(tx, changes, stored) : []
+    const changed = awaitedServices(tx, changes, isRetry, nowMs)
+    const awaited = [...new Set([...changed, ...unmended, ...(silent ? [silent] : [])])]
     const addressCheck = addressCheckOf(request, last)
     addRevision(tx, name, { ...note, ...policy, client, awaited, ...(addressCheck && { addressCheck }) }, last, nowMs)
   } else if (state === 'running' && stored?.rollbackTo === undefined && (request.watched || request.onFailure))
@@ -120,6 +122,20 @@ function awaitedServices(
     const isRetried = isRetry && rolloutOf(service).state === 'failed'
     if (isRetried) tx.update('service', { ...service, rollout: runningOutcome(tx, nowMs) })
     return isRetried || action !== 'none' || isRollingOut(service) ? nameOf(service) : []
+  })
+}
+
+/** The failed services of the undone revision that a rollback leaves as they are. They fail the rollback too. */
+function unmendedServices(
+  view: StoreView,
+  changes: readonly StackChange[],
+  undone: StackRevision | undefined,
+): readonly string[] {
+  return changes.flatMap(({ kind, id, name, action }) => {
+    const service = kind === 'service' && action === 'none' ? view.get('service', id) : undefined
+    if (service === undefined || undone?.awaited.includes(name) !== true) return []
+    const { state, isRolledBack } = rolloutOf(service)
+    return state === 'failed' && !isRolledBack ? name : []
   })
 }
 

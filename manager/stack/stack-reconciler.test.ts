@@ -39,11 +39,14 @@ async function createShop(capability = CAPABILITY) {
   const service = (name: string): Service =>
     world.store.view().findByName('service', `shop_${name}`) ?? assert.fail(name)
   const revisions = (): readonly StackRevision[] => world.store.view().get('stack', 'shop')?.revisions ?? []
+  /** Further images whose tasks crash. */
+  const broken = new Set<string>()
+  const crashes = (image: string): boolean => image.startsWith('bad') || broken.has(image)
   const pass = async (ms: number): Promise<void> => {
     for (let passedMs = 0; passedMs < ms; passedMs += 500) {
       await world.wait(500)
       for (const task of world.live())
-        if (imageOf(task).startsWith('bad') && stateOf(task) === 'starting') await world.fail(task)
+        if (crashes(imageOf(task)) && stateOf(task) === 'starting') await world.fail(task)
       await world.step(task => imageOf(task) !== 'stuck' || stateOf(task) !== 'starting')
     }
     await world.settle()
@@ -54,7 +57,7 @@ async function createShop(capability = CAPABILITY) {
     await pass(forMs)
   }
   return {
-    ...{ world, pass, change, service, revisions },
+    ...{ world, pass, change, service, revisions, broken },
     deploy: (all: Services, more: Draft<ChangeStackRequest> = {}, forMs?: number) => {
       const services = Object.entries(all).map(([name, given]) => {
         const own = typeof given === 'string' ? spec(given) : given
@@ -97,6 +100,18 @@ test('the leader rolls a failed deployment back to the newest good one, and keep
     [shop.revisions()[2]?.outcome?.service, shop.service('api').spec?.replicated?.replicas],
     ['shop_web', 3],
   )
+})
+
+test('a rollback that changes nothing in the service that has failed does not succeed', async () => {
+  const shop = await createShop()
+  await shop.deploy({ web: 'v1' }, ROLLS_BACK)
+  shop.broken.add('v1')
+  await shop.deploy({ web: 'bad' }, ROLLS_BACK)
+  assert.deepEqual([shop.images(), shop.states()], ['v1', 'succeeded failed failed'])
+  await shop.deploy({ web: 'v1' }, ROLLS_BACK)
+  assert.equal(shop.states(), 'succeeded failed failed failed failed')
+  await shop.change({})
+  assert.deepEqual([shop.revisions().length, shop.revisions().at(-1)?.outcome?.state], [6, 'failed'])
 })
 
 test('a failed deployment stays without a policy, and while an older manager may lead', async () => {

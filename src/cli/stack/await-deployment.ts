@@ -89,7 +89,7 @@ async function awaitRollbackOutcome(
     return { text: 'has failed, and the stack was removed.' }
   }
   if (lastGoodRevision !== undefined)
-    return { text: `has failed, and was not rolled back. To go back: shoal stack rollback ${stack}` }
+    return { text: `has failed, and the stack was not rolled back. To go back: shoal stack rollback ${stack}` }
   return {
     text:
       'has failed, and there is no earlier version that ran. Its services and their data are kept: fix the cause and ' +

@@ -53,11 +53,15 @@ test('a rollback to a version that no longer starts is not called done', async (
     writeFileSync(file, `services: { app: ${app} }\nvolumes: { data: {} }`)
     return lab.shoal(1, 'stack', 'deploy', '--rollback-on-failure', '-c', file, 'migrated')
   }
-  assert.equal((await deployScript('[ ! -e /data/new ] && exec sleep 1000')).status, 0)
-  const { status, stdout, stderr } = await deployScript('touch /data/new; exit 3')
-  assert.equal(status, 1)
-  assert.match(stderr, /the rollback to revision 1 did not finish/)
-  assert.doesNotMatch(stdout + stderr, /was rolled back|, done/)
+  const first = '[ ! -e /data/new ] && exec sleep 1000'
+  assert.equal((await deployScript(first)).status, 0)
+  // The second deployment has the first version again, so its rollback changes nothing.
+  for (const script of ['touch /data/new; exit 3', first]) {
+    const { status, stdout, stderr } = await deployScript(script)
+    assert.equal(status, 1)
+    assert.match(stderr, /the rollback to revision 1 did not finish/)
+    assert.doesNotMatch(stdout + stderr, /was rolled back|, done/)
+  }
   await lab.shoal(1, 'stack', 'rm', 'migrated')
 })
 
