@@ -30,8 +30,11 @@ export interface RevisionState {
 
 /** A deployment has made its revision, which was replaced or removed before its rollout had ended. */
 export class RevisionLostError extends ShoalError {
-  constructor(message: string) {
+  /** Somebody has changed or removed the stack's services, as opposed to deploying another revision. */
+  readonly isByHand: boolean
+  constructor(message: string, isByHand: boolean) {
     super('conflict', 'stack-changed', message)
+    this.isByHand = isByHand
   }
 }
 
@@ -55,5 +58,5 @@ export async function readOutcome(
     newer === undefined
       ? `this deployment (revision ${number}) has ended, because ${outcome?.Reason ?? 'its stack was removed'}`
       : `revision ${newer.Number} of the stack ${stack} has replaced this deployment (revision ${number})`
-  throw new RevisionLostError(`${what}; see shoal stack history ${stack}`)
+  throw new RevisionLostError(`${what}; see shoal stack history ${stack}`, newer === undefined)
 }

@@ -86,7 +86,8 @@ export function explainFailure(error: unknown): Failure {
     case 'stack-changed':
       return {
         reason: 'Somebody else has changed the stack meanwhile.',
-        retry: 'always',
+        // A retry would undo a removal or a change by hand, which only the next commit may.
+        retry: error instanceof RevisionLostError && error.isByHand ? 'never' : 'always',
         // A removed stack has no revision left from which the leader could tell this.
         hasTouched: error instanceof RevisionLostError,
       }

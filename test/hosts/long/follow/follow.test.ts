@@ -205,3 +205,16 @@ test('100 polls without a change write nothing, neither to the log of the manage
   assert.equal(await mark('after'), index + 1)
   assert.equal(await files(), written)
 })
+
+test('a stack that is removed during its first deployment stays removed', async () => {
+  const slow = world.server.create('slow')
+  slow.push('Never healthy', { 'compose.yaml': sleeperFile('healthcheck: { test: "false", start_period: 1h }') })
+  await world.follow('slow', slow)
+  const services = async (): Promise<string> => world.lab.ok(1, 'service', 'ls', '-qf', 'name=slow_')
+  await eventually('its service exists', LIMIT_MS, async () => (await services()) || undefined)
+  await world.shoal(0, ['stack', 'rm', 'slow'])
+  assert.doesNotMatch((await world.reaches('slow', 'failed')).Remedy, /It is tried again/)
+  // A first retry would come after ten seconds.
+  await world.afterChecks('slow', 15)
+  assert.deepEqual([(await world.status('slow')).State, await services()], ['failed', ''])
+})
