@@ -111,16 +111,18 @@ function isSlotDone(plan: ServicePlan, slot: WaitingSlot): boolean {
 
 /**
  * An update whose failures were all tolerated has only the last old task left, which must not stop. It fails when a
- * restarted task fails again, or when no new task is left, rather than at its progress deadline.
+ * restarted task fails again, or when no new task is left, rather than at its progress deadline. With the action
+ * `continue` it waits for as long as tasks are restarted.
  */
 function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots: readonly WaitingSlot[]): void {
   const { failureAction } = configOf(plan.service)
   const isRetry = (task: Task): boolean =>
     task.restart?.byUpdate === false && (task.meta?.createdAtMs ?? 0) >= startedAtMs && !plan.isDirty(task)
-  const again = plan.tasks().findLast(task => hasEndedByItself(task) && isRetry(task) && !isAccepted(plan, task))
+  const hasFailedAgain = (task: Task): boolean => hasEndedByItself(task) && isRetry(task) && !isAccepted(plan, task)
+  const again = failureAction === 'continue' ? undefined : plan.tasks().findLast(hasFailedAgain)
   const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
   const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])
-  if (failed !== undefined && failureAction !== 'continue') failUpdate(plan, failureAction, dueToFailure(failed))
+  if (failed !== undefined) failUpdate(plan, failureAction, dueToFailure(failed))
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */

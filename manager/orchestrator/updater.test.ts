@@ -368,6 +368,17 @@ test('action continue pauses the update if the restart policy does not retry the
   )
 })
 
+test('action continue pauses at once if an earlier update has lost its only new task for good', async () => {
+  const update = { parallelism: 1, failureAction: 'continue' } as const
+  const world = await running({ replicated: { replicas: 2 }, update, task: { restart: { condition: 'none' } } })
+  await world.updateService(withImage('b'))
+  await sufferB(world, 1_000)
+  await world.advance(60_000)
+  await world.updateService(spec => ({ ...spec, annotations: { name: 'web', labels: { a: 'b' } } }))
+  await world.advance(10_000)
+  assert.deepEqual([imagesRunning(world), world.service().updateStatus?.state], ['a', 'paused'])
+})
+
 test('a task that fails or moves before an update reaches its slot keeps its version', async () => {
   const world = await running({ replicated: { replicas: 3 }, task: { restart: { condition: 'any', delayNs: 0 } } })
   await world.updateService(withImage('b'))
