@@ -36,8 +36,14 @@ export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
     isTaskHealthy(task) &&
     !plan.isMigration &&
     finishDeadlineMs(plan, task) <= plan.nowMs &&
-    shouldRestart(task, slot.tasks, { isJob: false })
+    // An update may have made a successor that the restart policy would not.
+    (mayGetSuccessor(task, slot) || slot.live.at(-1)?.id !== task.id)
   )
+}
+
+/** Whether the restart policy allows a successor for a task that has to leave its node. */
+export function mayGetSuccessor(task: Task, slot: Slot): boolean {
+  return shouldRestart(task, slot.tasks, { isJob: false })
 }
 
 /**

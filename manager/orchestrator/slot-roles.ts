@@ -3,7 +3,7 @@ import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isUnplaced, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { hasFailedUpdate } from '../../src/api/swarm/update-state.ts'
 import { hasLastGoodSpec } from './fallback.ts'
-import { isLeaving } from './leave-node.ts'
+import { isLeaving, mayGetSuccessor } from './leave-node.ts'
 import { isNodeDead } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
@@ -56,7 +56,7 @@ function mayHold(plan: ServicePlan, { live }: Slot, task: Task, heir: Task): boo
 
 /** Whether the handover can still take place. If not, the successor gives way, and a later one may try again. */
 function isWanted(plan: ServicePlan, slot: Slot, holder: Task, successor: Task): boolean {
-  if (isLeaving(plan, holder, slot)) return mayRelieve(plan, holder, successor)
+  if (isLeaving(plan, holder, slot)) return !mayGetSuccessor(holder, slot) || mayRelieve(plan, holder, successor)
   if (isPaused(plan, slot) && isTaskHealthy(holder) && (waitsForStop(successor) || !occupiesNode(successor)))
     return false
   // A failed update takes no further slot from a version that works.
