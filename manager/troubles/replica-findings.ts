@@ -70,7 +70,9 @@ export function replicaFindings(
       taskId: (last ?? oldest)?.id,
       title: `Service ${subject.name} is ${serving === 0 ? 'down' : 'degraded'}`,
       figure,
-      ...(last === undefined ? explainStart(view, subject.name, oldest) : explainEnd(view, subject.name, last)),
+      ...(last === undefined
+        ? explainStart(view, subject.name, oldest)
+        : explainEnd(view, subject.name, last, serving)),
     },
   ]
 }
@@ -84,18 +86,20 @@ function onNode(view: StoreView, { nodeId }: Task): string {
   return node === undefined ? '' : ` on ${nodeName(node)}`
 }
 
-function explainEnd(view: StoreView, name: string, task: Task): Explanation {
+function explainEnd(view: StoreView, name: string, task: Task, serving: number): Explanation {
   const { condition } = restartPolicyOf(task.spec?.restart)
   const isComplete = stateOf(task) === 'complete'
   if (hasFailed(task) || (isComplete && condition === 'any')) return explainFailure(view, task)
   const end = isComplete ? 'exited with status 0' : 'was stopped'
+  // `shoal up` starts a service again only if none of its tasks runs.
+  const orUp = serving === 0 ? '"shoal up", or ' : ''
   return {
     cause:
       `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ` +
       taskDetails(task),
     // A Compose service may be a migration, which must not be restarted after it has succeeded.
     remedy: isComposeService(task.serviceAnnotations)
-      ? `Start it again with "shoal up", or "shoal service update --force ${name}".`
+      ? `Start it again with ${orUp}"shoal service update --force ${name}".`
       : 'Start it again, and have it restarted in future: ' +
         `"shoal service update --force --restart-condition any ${name}". ` +
         'If it is meant to end, make it a job.',

@@ -5,6 +5,7 @@ import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { CONTROL_RPC, TROUBLES_RPC } from '../../src/api/generated/methods.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { Trouble } from '../../src/api/generated/troubles.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
 import { MemorySwarm } from '../../test/support/memory-swarm.ts'
 
 const STEP_MS = 2_000
@@ -211,6 +212,22 @@ test('a server that has exited with 0 is down, and a one-shot service that has f
   assert.match((await troubles(swarm))[0]?.cause ?? '', /exited with status 0, and the restart condition "on-failure"/)
   await swarm.clock.advance(400_000)
   assert.deepEqual(await listed(), [servers[0], 'critical Service worker is down: 0 of 1 replicas serving', servers[1]])
+})
+
+test('the remedy names shoal up only if no task runs, since it starts no other service again', async () => {
+  await using swarm = await start(1, 2)
+  swarm.script = ({ slot }) => (slot === 2 ? {} : { runMs: 3_000, exitCode: 0 })
+  const task = { restart: { condition: 'none' } } as const
+  for (const replicas of [1, 2]) {
+    const annotations = { name: `web${replicas}`, labels: { [COMPOSE_SERVICE_LABEL]: 'web' } }
+    const endpoint = { ports: [{ targetPort: 80, publishMode: 'host' }] } as const
+    await swarm.during(() => swarm.createService(spec('', replicas, { annotations, task, endpoint })))
+  }
+  await swarm.clock.advance(50_000)
+  assert.deepEqual((await troubles(swarm)).map(({ remedy }) => remedy).sort(), [
+    'Start it again with "shoal service update --force web2".',
+    'Start it again with "shoal up", or "shoal service update --force web1".',
+  ])
 })
 
 test('an update whose only task stays starting is an outage, and a slow rolling update is not', async () => {

@@ -58,6 +58,18 @@ test('a task that has failed for good is a failure, also if others run or it fai
   }
 })
 
+test('a replica that was stopped, as by a drain, and is not restarted, is a failure', () => {
+  const tasks = [task('1', 'running'), task('2', 'shutdown', { Slot: 2, DesiredState: 'shutdown' })]
+  const failureWith = (Condition: 'none' | 'any'): string | undefined =>
+    progressOf({ Spec: { ...SERVICE.Spec, TaskTemplate: { RestartPolicy: { Condition } } } }, tasks, NEW).failure
+      ?.reason
+  assert.equal(
+    failureWith('none'),
+    'task shop_web.2 was stopped; it is not restarted until you run shoal service restart shop_web',
+  )
+  assert.equal(failureWith('any'), undefined)
+})
+
 test("a starting task's message is shown, and is the reason once it is overdue", () => {
   const Status = { State: 'starting', Message: 'starting; health check: no route' } as const
   const waiting = progressOf(SERVICE, [task('1', 'starting', { Status })], NEW)

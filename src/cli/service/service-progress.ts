@@ -160,15 +160,17 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
 }
 
-/** The last task of each slot or vacant node, if it has failed and its restart policy has given up. */
+/** The last task of each slot or vacant node, if it has failed or was stopped, and its restart policy has given up. */
 function abandonedTasks(service: Service, tasks: readonly Task[]): readonly Task[] {
   const { Mode, Labels, TaskTemplate } = service.Spec ?? {}
   const { Condition, MaxAttempts = 0 } = TaskTemplate?.RestartPolicy ?? {}
   const hasRuns = (Mode?.ReplicatedJob ?? Mode?.GlobalJob) != null || Labels?.['swarm.cronjob.enable'] !== undefined
   if (hasRuns || (Condition !== 'none' && MaxAttempts === 0)) return []
+  const isStoppedReplica = (task: Task): boolean =>
+    Mode?.Replicated != null && Condition === 'none' && stateOf(task) === 'shutdown'
   return [...groupBy(tasks, ({ Slot, NodeID }) => Slot || NodeID).values()]
     .flatMap(ofSlot => (ofSlot.some(isLive) ? [] : (lastUpdatedTask(ofSlot) ?? [])))
-    .filter(task => task.DesiredState === 'shutdown' && hasFailed(service, task))
+    .filter(task => task.DesiredState === 'shutdown' && (hasFailed(service, task) || isStoppedReplica(task)))
     .filter(({ NodeID = '' }) => Mode?.Global == null || service.ServiceStatus?.VacantNodes?.includes(NodeID))
 }
 
@@ -176,7 +178,10 @@ function abandonedFailure(service: Service, abandoned: readonly Task[]): Service
   const last = lastUpdatedTask(abandoned)
   if (last === undefined) return undefined
   const remedy = `shoal service restart ${service.Spec?.Name ?? ''}`
-  const reason = `${describeTaskEnd(service, last)}; it is not restarted until you run ${remedy}`
+  const end = hasFailed(service, last)
+    ? describeTaskEnd(service, last)
+    : `task ${service.Spec?.Name ?? ''}.${slotOf(last)} was stopped`
+  const reason = `${end}; it is not restarted until you run ${remedy}`
   return { reason, afterMs: REPLACEMENT_GRACE_MS, isFinal: true, taskId: last.ID }
 }
 

@@ -132,7 +132,8 @@ export async function watchStack(
     const stalledMs = stall.check(tasks, isBusy, nowMs)
     const pendingService = all.find(service => !isDoneOrHeld(service))
     if (pendingService !== undefined && stalledMs > stallTimeoutMs([...services, ...deployment.before])) {
-      const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}; ${pendingService.note}`
+      const note = pendingService.note && `; ${pendingService.note}`
+      const reason = `nothing has changed for ${humanDuration(stalledMs).toLowerCase()}${note}`
       const error =
         stillInitializing(services, tasks) ??
         (isRollingOut(pendingService.name) ? undefined : await startFailure(context, pendingService.name, { reason }))
