@@ -177,6 +177,16 @@ test('a stack is not simply up if an address is silent, none was checked, or a n
   })
 })
 
+test('a stack is not simply up while a service that was not deployed lacks tasks', () => {
+  const besides = (db: Service) =>
+    stateText(IDLE, [{ Spec: { Name: 'web' } }, { Spec: { Name: 'db' }, ...db }], { hasWaited: true, servers: [] })
+  const ServiceStatus = { RunningTasks: 0, DesiredTasks: 1 }
+  assert.deepEqual(besides({ ServiceStatus }), { text: 'is deployed, but its other service db runs 0 of 1 tasks' })
+  const Spec = { Name: 'db', TaskTemplate: { RestartPolicy: { Condition: 'none' } } } as const
+  assert.match(besides({ Spec, ServiceStatus }).text, /db runs 0 of 1 tasks/)
+  assert.equal(besides({ Spec, ServiceStatus: { ...ServiceStatus, CompletedTasks: 1 } }).text, 'is up to date')
+})
+
 test('an unchanged stack is up to date only if no update is open and its services run', () => {
   const short = { ServiceStatus: { RunningTasks: 0, DesiredTasks: 1 } }
   assert.equal(textFor({}), 'is up to date')

@@ -594,26 +594,35 @@ export function stateText(
   },
 ): { readonly text: string; readonly isDown?: true } {
   if (!hasWaited && !outcome.isIdle) return { text: 'is being deployed' }
-  const services = all.filter(({ Spec }) => outcome.services.includes(Spec?.Name ?? ''))
+  const isDeployed = ({ Spec }: Service): boolean => outcome.services.includes(Spec?.Name ?? '')
+  const services = all.filter(isDeployed)
   if (services.length > 0 && services.every(({ Spec }) => isStopped(Spec))) return { text: 'is deployed, and stopped' }
   const updates = services.map(({ UpdateStatus }) => UpdateStatus?.State ?? '')
   if (outcome.paused.length > 0 || updates.some(state => state.endsWith('paused'))) return { text: 'is paused' }
   if (!hasWaited && updates.some(state => ['updating', 'rollback_started'].includes(state)))
     return { text: 'is being deployed' }
-  const replicaShortfalls = services.flatMap(({ Spec, ServiceStatus }) => {
-    const { RunningTasks: running = 0, DesiredTasks: desired = 0, CompletedTasks: completed = 0 } = ServiceStatus ?? {}
-    const isJob = Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null
-    const mayExit = ['none', 'on-failure'].includes(Spec?.TaskTemplate?.RestartPolicy?.Condition ?? '')
-    // The wait fails for a task that has crashed. Without a wait, only the count tells that from a finished one.
-    const hasFinished = hasWaited || running + completed >= desired
-    const isOneShot = isJob || (mayExit && hasFinished && !servers.includes(Spec?.Name ?? ''))
-    return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : []
-  })
+  const replicaShortfalls = services.flatMap(service => shortfallOf(service, servers, hasWaited) ?? [])
   const faults = [...replicaShortfalls, ...(seen?.Report?.Fault ? [faultText(seen.Report.Fault)] : [])]
   if (faults.length > 0) return { text: `is deployed, but ${faults.join(', ')}`, isDown: true }
   const unplaced = (outcome.unplaced ?? []).map(name => `no active node meets the constraints of ${name}`)
-  const doubts = [...unplaced, ...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
+  const others = all
+    .filter(service => !isDeployed(service))
+    .flatMap(service => shortfallOf(service, servers, false) ?? [])
+    .map(text => `its other service ${text}`)
+  const doubts = [...unplaced, ...others, ...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
   if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
   if (outcome.unsent?.length) return { text: `is up, without the changes of ${outcome.unsent.join(', ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
+}
+
+/** "NAME runs 0 of 1 tasks", if the service lacks tasks that were not meant to end. */
+function shortfallOf(service: Service, servers: readonly string[], hasWaited: boolean): string | undefined {
+  const { Spec, ServiceStatus } = service
+  const { RunningTasks: running = 0, DesiredTasks: desired = 0, CompletedTasks: completed = 0 } = ServiceStatus ?? {}
+  const isJob = Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null
+  const mayExit = ['none', 'on-failure'].includes(Spec?.TaskTemplate?.RestartPolicy?.Condition ?? '')
+  // The wait fails for a task that has crashed. Without a wait, only the count tells that from a finished one.
+  const hasFinished = hasWaited || running + completed >= desired
+  const isOneShot = isJob || (mayExit && hasFinished && !servers.includes(Spec?.Name ?? ''))
+  return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : undefined
 }
