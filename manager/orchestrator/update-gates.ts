@@ -8,7 +8,7 @@ import type { ServicePlan } from './service-plan.ts'
 import { currentTaskOf, hasOutdatedTask, type Slot } from './slots.ts'
 
 /** Time for the first new tasks to get requests, and for the nodes to report on them. */
-const FIRST_RESPONSES_MS = 3_000
+export const FIRST_RESPONSES_MS = 3_000
 
 /** The new tasks that count as failed because of their HTTP error rate. */
 export function failingTasks(plan: ServicePlan): readonly FailingTask[] {

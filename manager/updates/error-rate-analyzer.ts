@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ResponseVerdict, Service, Task } from '../../src/api/generated/objects.ts'
 import type { TaskResponses, ResponseSecond } from '../../src/api/generated/updates.ts'
-import { isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
+import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../src/api/swarm/recent-responses.ts'
 import { hasFailedByItself, isTaskDesired } from '../../src/api/swarm/task-state.ts'
@@ -10,8 +10,10 @@ import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { WorkQueue } from '../../src/base/async/work-queue.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
-import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { followStore } from '../store/follow-store.ts'
+import type { StoreChange, StoreCommit, StoreTx, StoreView } from '../store/object-store.ts'
 import { analyzeUpdate, type Suspicion, type AnalysisInput } from './analyze-update.ts'
+import { IngressDelay } from './ingress-delay.ts'
 import { respondersOf } from '../start-order/responders.ts'
 
 const POLL_INTERVAL_MS = 250
@@ -21,16 +23,18 @@ const NO_VERDICT: ResponseVerdict = { failing: [], doubted: 0, isOldFailing: fal
 
 /**
  * Analyzes the HTTP error rates of rolling updates, and writes the verdicts into their update status. When no update
- * needs monitoring, it sleeps until a node reports.
+ * needs monitoring, it sleeps until one starts, or a node reports.
  */
 export class ErrorRateAnalyzer implements LeaderService {
   readonly #deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>
   readonly #group: TaskGroup
   readonly #cache = new ResponseCache()
   readonly #routeCache = new ServiceRoutes()
-  readonly #reported = new WorkQueue<'report'>()
+  readonly #wakeups = new WorkQueue<'analyze'>()
   /** The tasks that are suspected of failing, by service id and then by task id. */
   #suspicions = new Map<string, ReadonlyMap<string, Suspicion>>()
+  /** By service id. */
+  #delays = new Map<string, IngressDelay>()
 
   constructor(deps: Pick<FeatureParts, 'store' | 'clock' | 'logger'>) {
     this.#deps = deps
@@ -42,7 +46,7 @@ export class ErrorRateAnalyzer implements LeaderService {
     const node = view.get('node', nodeId)
     if (node === undefined || !isIngressNode(view.cluster(), node)) return
     this.#cache.put(nodeId, tasks, this.#deps.clock.monotonicMs())
-    this.#reported.add('report')
+    this.#wakeups.add('analyze')
   }
 
   start(): void {
@@ -50,13 +54,18 @@ export class ErrorRateAnalyzer implements LeaderService {
     // Queue this write before the orchestrator's first decision, which could otherwise complete an update unchecked.
     const hasUpdates = this.#monitoredServices(store.view()).length > 0
     const takenOver = hasUpdates ? this.#write(tx => this.#suspectAll(tx)) : undefined
+    const onCommit = ({ view, changes }: StoreCommit): void => {
+      if (hasHttpIngress(view.cluster()) && (changes === 'all' || changes.some(startsUpdate)))
+        this.#wakeups.add('analyze')
+    }
+    this.#group.run('watch for updates', signal => followStore(this.#deps, onCommit, signal))
     this.#group.run('analyze the error rates of updates', async signal => {
       await takenOver
       if (hasUpdates) await clock.sleep(TAKE_OVER_MS, signal)
       for (;;) {
         await poll(async () => !(await this.#analyze()), { clock, intervalMs: POLL_INTERVAL_MS, signal })
-        await this.#reported.ready(signal)
-        this.#reported.take()
+        await this.#wakeups.ready(signal)
+        this.#wakeups.take()
       }
     })
   }
@@ -77,18 +86,15 @@ export class ErrorRateAnalyzer implements LeaderService {
       const proxies = respondersOf(view, service, this.#routeCache).filter(({ id }) => id !== service.id)
       const isIndirect = proxies.length > 0
       const responses = isIndirect ? attributeProxyResponses(view, service, proxies, reported, clock.nowMs()) : reported
-      return {
-        service,
-        ...analyzeUpdate({
-          service,
-          ...splitNewAndOldTasks(view, service, responses),
-          responses,
-          suspicions,
-          isIndirect,
-          nowMs: clock.nowMs(),
-        }),
-      }
+      const tasks = splitNewAndOldTasks(view, service, responses)
+      const analysis = analyzeUpdate({ service, ...tasks, responses, suspicions, isIndirect, nowMs: clock.nowMs() })
+      const delay = this.#delayOf(service)
+      const isHeld =
+        !isIndirect && delay.holds(view, service, (...all) => this.#cache.hasReported(...all), clock.nowMs())
+      const doubted = Math.max(analysis.verdict.doubted, Number(isHeld))
+      return { service, delay, suspicions: analysis.suspicions, verdict: { ...analysis.verdict, doubted } }
     })
+    this.#delays = new Map(analyzed.map(({ service, delay }) => [service.id, delay]))
     this.#suspicions = new Map(analyzed.map(({ service, suspicions }) => [service.id, suspicions]))
     const changed = analyzed.filter(
       ({ service, verdict }) => !isDeepStrictEqual(service.updateStatus?.responses ?? NO_VERDICT, verdict),
@@ -98,6 +104,12 @@ export class ErrorRateAnalyzer implements LeaderService {
         for (const { service, verdict } of changed) this.#storeVerdict(tx, service, verdict)
       })
     return services.length > 0
+  }
+
+  #delayOf(service: Service): IngressDelay {
+    const known = this.#delays.get(service.id)
+    const isOfThisUpdate = known !== undefined && known.startedAtMs === service.updateStatus?.startedAtMs
+    return isOfThisUpdate ? known : new IngressDelay(service)
   }
 
   #monitoredServices(view: StoreView): readonly Service[] {
@@ -127,6 +139,11 @@ export class ErrorRateAnalyzer implements LeaderService {
       .update(change, this.#group.signal)
       .catch((err: unknown) => this.#deps.logger.debug('cannot store the verdict on an update', { err }))
   }
+}
+
+function startsUpdate(change: StoreChange): boolean {
+  if (change.kind !== 'service') return false
+  return change.object.updateStatus?.state === 'updating' && change.old?.updateStatus?.state !== 'updating'
 }
 
 /**
@@ -192,6 +209,12 @@ export class ResponseCache {
   put(nodeId: string, tasks: readonly TaskResponses[], atMs: number): void {
     const bounded = tasks.slice(0, REPORTED_TASKS_MAX)
     this.#reports.set(nodeId, { atMs, tasks: new Map(bounded.map(each => [each.task, recentSeconds(each.seconds)])) })
+  }
+
+  /** Whether the node's last report names one of the tasks, or had no room for it. */
+  hasReported(nodeId: string, taskNames: readonly string[]): boolean {
+    const tasks = this.#reports.get(nodeId)?.tasks
+    return tasks !== undefined && (tasks.size >= REPORTED_TASKS_MAX || taskNames.some(name => tasks.has(name)))
   }
 
   /** Returns each task's recent response counts across all nodes, by task name. */

@@ -45,6 +45,7 @@ const CAPABILITIES = [
       'restore-plans',
       'diagnosis',
       'secret-variables',
+      'reported-tasks',
     ],
   },
 ] as const

@@ -44,6 +44,8 @@ export class LocalIngressDiagnostics implements IngressDiagnostics {
   readonly #names: TaskAddressHistory
   readonly #newTables = new WorkQueue<'table'>()
   #table: NetworkTable | undefined
+  /** The tasks of the applied table. `#names` is ahead of it while the proxy loads the next. */
+  #applied: TaskAddressHistory['serving'] = new Map()
 
   constructor(deps: IngressDiagnosticsDeps) {
     this.#deps = deps
@@ -53,6 +55,11 @@ export class LocalIngressDiagnostics implements IngressDiagnostics {
 
   get table(): NetworkTable | undefined {
     return this.#table
+  }
+
+  /** The names of the service's tasks that the proxy sends requests to, newest first. */
+  tasksOf(service: string): readonly string[] {
+    return (this.#applied.get(service) ?? []).map(({ name }) => name)
   }
 
   /** Waits until a new network table has been applied. Supports only one waiter. */
@@ -71,8 +78,10 @@ export class LocalIngressDiagnostics implements IngressDiagnostics {
     return {
       apply: async (table, ...others) => {
         this.#names.record(table, clock.nowMs())
+        const { serving } = this.#names
         await proxy.apply(table, ...others)
         this.#table = table
+        this.#applied = serving
         this.#newTables.add('table')
         await this.#names.save().catch((err: unknown) => logger.debug('cannot save the task names', { err }))
       },

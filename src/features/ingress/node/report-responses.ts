@@ -11,6 +11,8 @@ import type { TaskAddressHistory } from './proxy/task-names.ts'
 const INTERVAL_MIN_MS = 500
 /** The report interval grows by this much per node, so that the leader gets at most a hundred reports a second. */
 const INTERVAL_PER_NODE_MS = 10
+/** So many of a service's newest tasks are reported even without a response. */
+const NEWEST_TASKS = 10
 
 /** HAProxy's termination states for a failed connection to a task, and for a response by the proxy itself. */
 const CONNECT_FAILED_STATE = /^[sS]C/
@@ -20,6 +22,7 @@ interface ReportDeps {
   readonly ingress: {
     /** The applied network table; undefined while this host serves no routes. */
     readonly table: NetworkTable | undefined
+    tasksOf(service: string): readonly string[]
     untilNewTable(signal: AbortSignal): Promise<void>
     newCounter(): Pick<ResponseCounter, 'read'>
   }
@@ -28,7 +31,10 @@ interface ReportDeps {
   readonly logger: Logger
 }
 
-/** Reports response counts to the leader, for services whose rolling update it monitors. Idle at other times. */
+/**
+ * Reports response counts to the leader, for services whose rolling update it monitors. Idle at other times. The newest
+ * tasks are always named, which tells the leader that they can get requests here.
+ */
 export async function reportResponses(
   { ingress, send, clock, logger }: ReportDeps,
   signal: AbortSignal,
@@ -43,7 +49,12 @@ export async function reportResponses(
     }
     counter ??= ingress.newCounter()
     try {
-      const tasks = await counter.read(wanted, clock.nowMs())
+      const counted = await counter.read(wanted, clock.nowMs())
+      const names = new Set(counted.map(({ task }) => task))
+      const unasked = [...wanted]
+        .flatMap(service => ingress.tasksOf(service).slice(0, NEWEST_TASKS))
+        .flatMap(task => (names.has(task) ? [] : { task, seconds: [] }))
+      const tasks = [...counted, ...unasked].slice(0, REPORTED_TASKS_MAX)
       if (tasks.length > 0) await send(tasks, signal)
     } catch (err) {
       signal.throwIfAborted()

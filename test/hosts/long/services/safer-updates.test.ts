@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { dispose } from '../../../support/dispose.ts'
 import type { IngressReport } from '../../../support/ingress-load-main.ts'
@@ -58,13 +59,15 @@ interface Version {
   readonly labels?: Readonly<Record<string, string>>
   readonly update?: Readonly<Record<string, string>>
   readonly replicas?: number
+  /** The only node that may run it. */
+  readonly node?: string
   /** Published by the routing mesh, instead of a route. */
   readonly port?: number
 }
 
 /** Deploys the stack NAME with the service NAME_web at NAME.test, and waits for the result. */
 async function deploy(name: string, version: string, settings: Version = {}, ...flags: string[]): Promise<Output> {
-  const { env, labels, update, replicas = 2, port } = settings
+  const { env, labels, update, replicas = 2, node, port } = settings
   const route = { 'shoal.http': `${name}.test`, 'shoal.http.port': '80', 'shoal.http.tls': 'off' }
   const web = {
     image: 'busybox',
@@ -75,6 +78,7 @@ async function deploy(name: string, version: string, settings: Version = {}, ...
     ...(port !== undefined && { ports: [`${port}:80`] }),
     deploy: {
       replicas,
+      placement: { constraints: node === undefined ? [] : [`node.hostname == ${node}`] },
       labels: { ...(port === undefined && route), ...labels },
       update_config: { order: 'start-first', ...update },
       rollback_config: { order: 'start-first' },
@@ -244,6 +248,33 @@ describe('side by side', { concurrency: 3 }, () => {
     succeeded(await lab.shoal(1, 'service', 'pause', 'held_web'))
     assert.match(failed(await waiting), /shoal service resume held_web/)
     assert.equal((await statusOf('held')).State, 'paused')
+  })
+})
+
+test('an update waits for a node that is late in sending requests to the new task', async () => {
+  const settings = { replicas: 1, node: 'h1' }
+  succeeded(await deploy('late', 'v1', settings))
+  const load = { addresses: ['10.99.0.3'], perSecond: 8, webSockets: 0, names: ['late.test', ''] as const }
+  await underIngressLoad(lab, load, async () => {
+    const deployed = deploy('late', 'v2', { ...BROKEN, ...settings, env: { ...BROKEN.env, START: 2 } })
+    const untilTwo = async (...states: readonly string[]): Promise<unknown> => {
+      const haveState = async (): Promise<true | undefined> => {
+        const tasks = await api(1).get('/tasks', { filters: JSON.stringify({ service: ['late_web'] }) })
+        return tasks.filter(({ Status }) => states.includes(Status?.State ?? '')).length === 2 || undefined
+      }
+      return eventually(`two tasks are ${states.join(' or ')}`, WAIT_MS, haveState, 100)
+    }
+    await untilTwo('starting', 'running')
+    const daemon = lab.pid(3, 'daemon')
+    process.kill(daemon, 'SIGSTOP')
+    try {
+      await untilTwo('running')
+      // Longer than the monitor period, and shorter than the managers wait for a heartbeat.
+      await sleep(5_500)
+    } finally {
+      process.kill(daemon, 'SIGCONT')
+    }
+    assert.match(failed(await deployed), /its update has stopped: a new task/)
   })
 })
 

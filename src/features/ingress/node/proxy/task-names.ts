@@ -45,6 +45,11 @@ export class TaskAddressHistory {
     return this.#serving.get(service)?.find(({ sinceMs }) => sinceMs <= atMs)
   }
 
+  /** The tasks of the last table by their service, newest first. */
+  get serving(): ReadonlyMap<string, readonly TaskAddressRecord[]> {
+    return this.#serving
+  }
+
   /** Records the tasks of a network table. Call this before the table is applied to the proxy. */
   record({ services, endpoints }: NetworkTable, nowMs: number): void {
     const routed = new Map(
