@@ -103,9 +103,10 @@ export const SWITCHES: readonly Switch[] = [
   off('A secret in use is not removed', 'manager/control/blob-commands', 'refuseUsed', NOTHING),
   off(
     'The tasks of a drained host move',
-    'manager/orchestrator/node-fitness',
-    'isNodeLost',
-    '(real, node) => node?.spec?.availability !== "drain" && real(node)',
+    'manager/orchestrator/slot-state',
+    'taskState',
+    '(real, plan, slot, task, roles) => plan.node(task.nodeId)?.spec?.availability === "drain" ' +
+      '? { name: "serving", task, untilMs: Infinity } : real(plan, slot, task, roles)',
   ),
   off('A paused host gets no new tasks', 'manager/scheduler/filters', 'readyFilter', NOTHING),
   off('Events tell of changes', 'src/http/events/store-event', 'storeEventToJson', NOTHING),
