@@ -241,3 +241,15 @@ test("of one week's deployments, the last fifty backups stay", async () => {
   )
   assert.deepEqual(expiredIds(world.store.view(), entries, [], HOUR_MS), ['0', '1'])
 })
+
+test("a removed stack's last backup stays while only that has the secret of a volume's own repository", async () => {
+  await using world = await cluster()
+  const entries = [['a', 'gone'], ['a', 'gone'], ['a'], ['a']].map((stacks, at) =>
+    make('BackupEntry', { id: String(at), reason: 'scheduled', stacks }),
+  )
+  const expired = (): readonly string[] => expiredIds(world.store.view(), entries, ['0', '1', '2'], HOUR_MS)
+  assert.deepEqual(expired(), ['0', '1', '2'])
+  const spec = { annotations: { name: 'gone_data', labels: { 'shoal.volume.backup': 'own' } }, stack: 'gone' }
+  await world.store.update(tx => tx.create('volume', make('Volume', { id: 'v', nodeId: 'a', hasData: true, spec })))
+  assert.deepEqual(expired(), ['0', '2'])
+})

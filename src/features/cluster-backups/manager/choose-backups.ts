@@ -63,7 +63,7 @@ export async function chooseBackups(
 
 /**
  * A removed stack keeps its volumes, but not the secrets of their own repositories. The last backup of the running
- * stack has those.
+ * stack has those. Once the stack is deployed again, that one expires, and a later one has them.
  */
 async function withRemovedSecrets(
   backup: OpenBackup,
@@ -75,9 +75,9 @@ async function withRemovedSecrets(
   const lacksSecret = (volume: SavedVolume): boolean =>
     volume.stack === stack && volume.secret !== '' && saved.findByName('secret', volume.secret) === undefined
   if (!manifest.volumes.some(lacksSecret)) return backup
-  const last = entries
-    .slice(0, entries.indexOf(entry))
-    .findLast(({ series, stacks }) => series === entry.series && stacks.includes(stack))
+  const hasStack = ({ series, stacks }: BackupEntry): boolean => series === entry.series && stacks.includes(stack)
+  const at = entries.indexOf(entry)
+  const last = entries.slice(0, at).findLast(hasStack) ?? entries.slice(at + 1).find(hasStack)
   if (last === undefined) return backup
   const { saved: earlier } = await open(last)
   const volumes = manifest.volumes.map(volume =>

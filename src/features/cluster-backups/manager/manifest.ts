@@ -30,7 +30,7 @@ export interface OpenBackup {
   readonly manifest: BackupManifest
   /** The store at the time of the backup. */
   readonly saved: StoreView
-  /** The store at the time of an earlier backup, if this one lacks the secret of a volume's own repository. */
+  /** The store at the time of another backup, if this one lacks the secret of a volume's own repository. */
   readonly earlier?: StoreView
 }
 

@@ -4,6 +4,7 @@ import { make } from '../../../api/codec/codec.ts'
 import type { BackupEntry } from '../../../api/generated/cluster-backups.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { KEEP_ALL } from '../model.ts'
+import { coveredVolumes } from './coverage.ts'
 import { backupError, backupPlanOf, RESULTS, seriesOf, updatePlan } from './records.ts'
 import type { BackupRepository } from './repository-link.ts'
 import type { RunContext } from './run-context.ts'
@@ -57,7 +58,8 @@ function releaseSnapshots(tx: StoreTx, unused: readonly string[]): void {
 }
 
 /**
- * The last backup that has passed a stack's test stays.
+ * The last backup that has passed a stack's test stays. So does a removed stack's last one, while only that has the
+ * secret of a volume's own repository.
  * @param entries this cluster's, oldest first
  * @param scheduled those that `--keep` does not keep
  */
@@ -76,5 +78,9 @@ export function expiredIds(
     alike.slice(0, -last).filter(({ atMs }, at) => atMs < nowMs - withinMs || at < alike.length - max),
   )
   const tested = RESULTS.list(view).map(({ value }) => value.testedId)
-  return [...scheduled, ...old.map(({ id }) => id)].filter(id => !tested.includes(id))
+  const withSecrets = coveredVolumes(view)
+    .filter(({ secret }) => secret !== '' && view.findByName('secret', secret) === undefined)
+    .map(({ stack }) => entries.findLast(({ stacks }) => stacks.includes(stack))?.id)
+  const spared = [...tested, ...withSecrets]
+  return [...scheduled, ...old.map(({ id }) => id)].filter(id => !spared.includes(id))
 }
