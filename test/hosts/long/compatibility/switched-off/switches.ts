@@ -35,7 +35,7 @@ export const SWITCHES: readonly Switch[] = [
     '(real, node) => node.description?.hostname !== "h3" && real(node)',
   ),
   off('An update replaces the tasks', 'manager/orchestrator/task-dirty', 'isTaskDirty', NEVER),
-  off('An update whose tasks fail stops', 'manager/orchestrator/task-verdicts', 'hasFailed', NEVER),
+  off('An update whose tasks fail stops', 'manager/orchestrator/update-status', 'failUpdate', NOTHING),
   off(
     'An update whose tasks fail is rolled back',
     'manager/orchestrator/update-status',
