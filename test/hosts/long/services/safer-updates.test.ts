@@ -19,13 +19,16 @@ mkdir -p /www/cgi-bin
 cat >/www/cgi-bin/index.cgi <<'END'
 #!/bin/sh
 cat >/dev/null
+: >/asked
 status=$STATUS
 [ -e /warm ] || status=503
 [ ! -e /app/$NAME.down ] || status=500
 printf 'HTTP/1.0 %s X\\r\\n%bContent-Length: %s\\r\\n\\r\\n%s' "\${status:-200}" "$HEADER" "\${#VERSION}" "$VERSION"
 END
 chmod +x /www/cgi-bin/index.cgi
-if [ -n "$WARM_UP" ]; then (sleep "$WARM_UP"; touch /warm) & else touch /warm; fi
+# The warm-up counts from the first request, which a busy machine may delay.
+warm_up() { until [ -e /asked ]; do sleep 0.2; done; sleep "$WARM_UP"; touch /warm; }
+if [ -n "$WARM_UP" ]; then warm_up & else touch /warm; fi
 sleep "\${START:-0}"
 exec httpd -f -h /www -p "\${LISTEN:-80}"
 `
@@ -251,7 +254,10 @@ describe('side by side', { concurrency: 3 }, () => {
   })
 })
 
-test('an update waits for a node that is late in sending requests to the new task', async () => {
+test('an update waits for a node that is late in sending requests to the new task', async t => {
+  // The frozen node must not be marked down meanwhile.
+  await lab.ok(1, 'swarm', 'update', '--dispatcher-heartbeat', '20s')
+  t.after(async () => lab.ok(1, 'swarm', 'update', '--dispatcher-heartbeat', '5s'))
   const settings = { replicas: 1, node: 'h1' }
   succeeded(await deploy('late', 'v1', settings))
   const load = { addresses: ['10.99.0.3'], perSecond: 8, webSockets: 0, names: ['late.test', ''] as const }
@@ -269,8 +275,8 @@ test('an update waits for a node that is late in sending requests to the new tas
     process.kill(daemon, 'SIGSTOP')
     try {
       await untilTwo('running')
-      // Longer than the monitor period, and shorter than the managers wait for a heartbeat.
-      await sleep(5_500)
+      // Longer than the monitor period.
+      await sleep(7_000)
     } finally {
       process.kill(daemon, 'SIGCONT')
     }
