@@ -75,7 +75,9 @@ class Stories {
     const table = new DifferenceTable(CLUSTER_DIFFERENCES)
     try {
       const steps = await runScenario(scenario, { theirs, ours }, { program: CURRENT_DOCKER.docker, prefix })
-      return steps.map(step => table.judge(step)).find(fault => fault !== undefined)
+      // Either manager may lead after a restart, which must not pass for a missing capability.
+      const judged = steps.filter(({ line }) => !line.includes('.ManagerStatus'))
+      return judged.map(step => table.judge(step)).find(fault => fault !== undefined)
     } catch (error) {
       return String(error)
     }
