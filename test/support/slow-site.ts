@@ -7,8 +7,10 @@ const HOST = 'store.example.com'
 const PATIENCE_S = '4'
 const PAUSE_MS = 500
 const OK = String.raw`printf 'Content-Type: text/plain\r\n\r\nok'`
+/** Uses two clock ticks of CPU time, which is 20 ms on a processor of any speed. */
+const SPIN = 'until read -r s </proc/$$/stat && set -- $s && shift 13 && [ $(($1 + $2)) -ge 2 ]; do :; done'
 const SCRIPTS = {
-  search: `i=0; while [ $i -lt 6000 ]; do i=$((i + 1)); done; ${OK}`,
+  search: `${SPIN}; ${OK}`,
   pay: String.raw`printf 'Status: 500 Broken\r\n\r\n'`,
   export: `dd if=/dev/zero of=/dev/null bs=200M count=1 2>/dev/null; ${OK}`,
 }
