@@ -10,7 +10,7 @@ export interface ResponseSecond {
   readonly refused: number
 }
 
-/** task: its name. seconds: the newest first. */
+/** task: its name. seconds: the newest first; empty for a new task that has had no request yet. */
 export interface TaskResponses {
   readonly task: string
   readonly seconds: readonly ResponseSecond[]
