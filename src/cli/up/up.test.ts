@@ -182,6 +182,12 @@ test('a stack is not simply up while a service that was not deployed lacks tasks
     stateText(IDLE, [{ Spec: { Name: 'web' } }, { Spec: { Name: 'db' }, ...db }], { hasWaited: true, servers: [] })
   const ServiceStatus = { RunningTasks: 0, DesiredTasks: 1 }
   assert.deepEqual(besides({ ServiceStatus }), { text: 'is deployed, but its other service db runs 0 of 1 tasks' })
+  const crashing = {
+    ServiceStatus: { RunningTasks: 1, DesiredTasks: 1 },
+    Rollout: { State: 'failed', StartedAt: '' },
+  } as const
+  assert.equal(besides(crashing).text, 'is deployed, but its other service db failed to start')
+  assert.equal(besides({ ...crashing, UpdateStatus: { State: 'rollback_completed' } }).text, 'is up to date')
   const Spec = { Name: 'db', TaskTemplate: { RestartPolicy: { Condition: 'none' } } } as const
   assert.match(besides({ Spec, ServiceStatus }).text, /db runs 0 of 1 tasks/)
   assert.equal(besides({ Spec, ServiceStatus: { ...ServiceStatus, CompletedTasks: 1 } }).text, 'is up to date')

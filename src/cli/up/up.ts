@@ -607,12 +607,18 @@ export function stateText(
   const unplaced = (outcome.unplaced ?? []).map(name => `no active node meets the constraints of ${name}`)
   const others = all
     .filter(service => !isDeployed(service))
-    .flatMap(service => shortfallOf(service, servers, false) ?? [])
+    .flatMap(service => shortfallOf(service, servers, false) ?? failedStartOf(service) ?? [])
     .map(text => `its other service ${text}`)
   const doubts = [...unplaced, ...others, ...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
   if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
   if (outcome.unsent?.length) return { text: `is up, without the changes of ${outcome.unsent.join(', ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
+}
+
+/** A crash loop has all its tasks between two crashes, so the stored outcome of its rollout counts too. */
+function failedStartOf({ Spec, Rollout, UpdateStatus, ServiceStatus }: Service): string | undefined {
+  const hasFailed = Rollout?.State === 'failed' && UpdateStatus?.State !== 'rollback_completed'
+  return hasFailed && ServiceStatus?.RunningTasks ? `${Spec?.Name} failed to start` : undefined
 }
 
 /** "NAME runs 0 of 1 tasks", if the service lacks tasks that were not meant to end. */
