@@ -13,7 +13,9 @@ export const VERSION_0_2 = '5f61597f'
 export const VERSION_0_3 = 'df4591f9'
 /** Version 0.4.0, the first whose daemons announce their restart. */
 export const VERSION_0_4 = 'e674c038'
-export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2, VERSION_0_3, VERSION_0_4]
+/** Version 0.5.0, the first that sends the changes of writable folders, and waits for a first health check. */
+export const VERSION_0_5 = 'bbfbc7f1a'
+export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5]
 /** With npm's packages and a compiler on a busy machine. */
 const BUILD_TIMEOUT_MS = 900_000
 

@@ -12,7 +12,7 @@ import { dispose } from '../../support/dispose.ts'
 import { GitServer, labCertificate, type Repository } from '../../support/git-server.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { releasedBuild, startBuild, VERSION_0_2, VERSION_0_3, VERSION_0_4 } from './released-build.ts'
+import { releasedBuild, startBuild, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5 } from './released-build.ts'
 
 const [MANAGER, FIRST, SECOND] = [1, 2, 3]
 const HOSTS = [MANAGER, FIRST, SECOND]
@@ -218,7 +218,7 @@ async function upgradeHostByHost(t: TestContext): Promise<void> {
   })
 }
 
-for (const commit of [VERSION_0_2, VERSION_0_3, VERSION_0_4])
+for (const commit of [VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5])
   test(`a working cluster is upgraded from ${commit}`, async t => {
     try {
       await setUp(commit)
