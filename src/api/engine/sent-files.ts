@@ -8,6 +8,7 @@ export const LINK = 'link '
 /** The `Content` of a socket, a pipe, a device, or a file that is larger than any that is sent. */
 export const OTHER = 'other'
 export const SENT_FILE_BYTES_MAX = 256 * 2 ** 20
+export const LISTED_FILES_MAX = 50_000
 /** The first entry of an archive of changes. Each new file follows, named by the index of its change. */
 export const CHANGES_ENTRY = 'changes.json'
 
@@ -24,7 +25,7 @@ export interface SentFile extends FileState {
   readonly Path: string
   /**
    * Absent if git tracks the file. Otherwise it identifies the folder, on one computer, that has the original. It is
-   * empty if the original is the volume's.
+   * empty if the original is the volume's, and begins with "ignored " if git ignores the file.
    */
   readonly Origin?: string | undefined
 }
@@ -42,6 +43,23 @@ export const NOTHING_SENT: SentFiles = { Serial: 0, Files: [], Versions: {} }
 export interface FoundFile extends FileState {
   /** The number of entries in a folder; otherwise 0. */
   readonly Entries: number
+}
+
+/** A path of a volume, as far as that is known without reading it. */
+export interface ListedFile {
+  readonly Path: string
+  readonly IsFolder: boolean
+  /** 0 for a folder. */
+  readonly Bytes: number
+  readonly ModifiedAtMs: number
+}
+
+export interface FileListing {
+  readonly Files: readonly ListedFile[]
+  /** False if there are more than LISTED_FILES_MAX. */
+  readonly IsComplete: boolean
+  /** When the volume was created on its present node. */
+  readonly CreatedAt: string
 }
 
 export interface FileChange {
@@ -69,6 +87,7 @@ declare module './answers.ts' {
     /** `Sent` is absent if nothing is known of the volume's files. */
     'GET /shoal/volumes/{name}/sent': { readonly Sent?: SentFiles | undefined }
     'PUT /shoal/volumes/{name}/sent': void
-    'POST /shoal/volumes/{name}/files': { readonly Files: readonly FoundFile[] }
+    /** `Files` answers the request's `Paths`. `Listing` answers its `Below`, since Shoal 0.6.0. */
+    'POST /shoal/volumes/{name}/files': { readonly Files: readonly FoundFile[]; readonly Listing?: FileListing }
   }
 }

@@ -48,6 +48,7 @@ const CAPABILITIES = [
       'reported-tasks',
     ],
   },
+  { number: 11, version: '0.6.0', adds: ['file-listings', 'host-paths'] },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

@@ -15,7 +15,7 @@ import {
   type SentFiles,
 } from '../../api/engine/sent-files.ts'
 import { sha256Hex } from '../../system/sha256.ts'
-import type { LocalFolder } from './local-folder.ts'
+import { hasFiles, ignoredOrigin, type LocalFolder } from './local-folder.ts'
 
 const VERSION_LENGTH = 12
 const EXECUTABLE = 0o100
@@ -57,12 +57,13 @@ export async function compareFolder(
       const Before = { Content: there.Content, Entries: there.Entries }
       changes.unshift({ Path: path, Before, After, IsMounted: mounted.includes(path) })
       if (mine === undefined) deleted.set(parentOf(path), (deleted.get(parentOf(path)) ?? 0) + 1)
-      else if (isFile(there) && ![undefined, local.origin].includes(record.get(path)?.Origin)) foreign.unshift(path)
+      else if (isFile(there) && isForeign(record.get(path), local)) foreign.unshift(path)
     }
     if (step === 'change' || (mine && old && mine.Content !== old.Content)) renewed.push(path)
     if (mine === undefined) record.delete(path)
     else if (step === 'change' || path === '') record.set(path, mine)
-    else if (mine.Content !== old?.Content) record.set(path, isTracked(mine) ? mine : withOrigin(mine, NO_ORIGIN))
+    else if (mine.Content !== old?.Content)
+      record.set(path, mine.Origin === local.origin ? withOrigin(mine, NO_ORIGIN) : mine)
     else record.set(path, { ...(record.get(path) as SentFile), Mode: mine.Mode })
   }
   const Versions = { ...before.Versions }
@@ -77,24 +78,32 @@ export async function compareFolder(
 
 /** The paths that have changed on this computer since they were sent, and the folders that they need. Parents first. */
 function changedPaths(
-  { files, isIgnored, origin }: LocalFolder,
+  local: LocalFolder,
   sent: ReadonlyMap<string, SentFile>,
   mounted: readonly string[],
 ): readonly string[] {
+  const { files, isLeftOut } = local
   const paths = new Set<string>()
   for (const file of files.values())
     if (hasChanged(file, sent.get(file.Path))) for (const path of withParents(file.Path)) paths.add(path)
   // Other computers never had an untracked file. A folder without any files has been cleared away, not edited.
-  const hasFiles = [...files.keys()].some(path => path !== '')
-  for (const { Path: path, Origin } of sent.values()) {
-    const isGone = path !== '' && !files.has(path) && !isIgnored(path) && !mounted.includes(path)
-    if (isGone && (Origin === undefined || (Origin === origin && hasFiles))) paths.add(path)
+  const isCleared = !hasFiles(local)
+  for (const file of sent.values()) {
+    const { Path: path } = file
+    const isGone = path !== '' && !files.has(path) && !isLeftOut(path) && !mounted.includes(path)
+    if (isGone && (isTracked(file) || (!isForeign(file, local) && !isCleared))) paths.add(path)
   }
   return [...paths].sort()
 }
 
+/** Whether neither git nor this folder has the original of a file. Any computer can make build output again. */
+function isForeign(file: SentFile | undefined, local: LocalFolder): boolean {
+  if (file?.Origin === undefined || local.rebuilt?.has(file.Path) === true) return false
+  return file.Origin !== local.origin && file.Origin !== ignoredOrigin(local)
+}
+
 /** A path and the folders above it, except the root. */
-function withParents(path: string): readonly string[] {
+export function withParents(path: string): readonly string[] {
   return parentOf(path) === '' ? [path] : [path, ...withParents(parentOf(path))]
 }
 

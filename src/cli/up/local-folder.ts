@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import { basename, dirname, join, posix } from 'node:path'
 import { FOLDER, LINK, parentOf, type SentFile } from '../../api/engine/sent-files.ts'
 import { messageOf } from '../../base/errors.ts'
+import { groupBy } from '../../base/group-by.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { TREE_BYTES_MAX, TREE_ENTRIES_MAX } from '../../compose/project/local-tree.ts'
 import { isPlaceholder } from '../../compose/project/written-mounts.ts'
@@ -13,14 +14,19 @@ import type { CliContext } from '../cli-context.ts'
 import { linuxMode, withSlashes } from '../local-files.ts'
 
 const ORIGIN_LENGTH = 12
+const IGNORED = 'ignored '
 
 export interface LocalFolder {
   /** Identifies this folder on this computer. */
   readonly origin: string
   /** By path; parents first. */
   readonly files: ReadonlyMap<string, SentFile>
-  /** Whether a path exists, but is left out. */
-  readonly isIgnored: (path: string) => boolean
+  /** The outermost paths that have only files which git ignores. With a reason, their files are not listed. */
+  readonly ignored: ReadonlyMap<string, string | undefined>
+  /** Whether a path may exist, but is not listed. */
+  readonly isLeftOut: (path: string) => boolean
+  /** The sent paths whose place a new build takes. */
+  readonly rebuilt?: ReadonlySet<string>
   /** Why only the root is listed. */
   readonly problem?: string
 }
@@ -33,29 +39,47 @@ export interface ListOptions extends Pick<CliContext, 'environment' | 'signal'> 
 /** What git says of a path. An untracked one is not ignored. */
 type GitStatus = (path: string) => 'tracked' | 'untracked' | 'ignored'
 
+/** What counts against the limits of a folder. */
+type Used = Readonly<Record<'entries' | 'bytes', number>>
+const NOTHING_USED: Used = { entries: 0, bytes: 0 }
+
+interface Walked {
+  readonly found: ReadonlyMap<string, Stats>
+  /** The paths that were left for later. */
+  readonly deferred: readonly string[]
+  /** The paths that are never sent. */
+  readonly skipped: readonly string[]
+  readonly used: Used
+}
+
 export async function listFolder(folder: DataFolder, options: ListOptions): Promise<LocalFolder> {
   const source = existsSync(folder.source) ? realpathSync.native(folder.source) : undefined
   const origin = sha256Hex(`${hostname()} ${source}`).slice(0, ORIGIN_LENGTH)
   // Outside Linux, Compose runs containers in a virtual machine, where they may write whoever owns the folder.
   const hasOwner = process.platform === 'linux' && folder.content !== 'file' && !folder.isOfPreview && !options.isCommit
   const root = source !== undefined && hasOwner ? [entryOf('', FOLDER, lstatSync(source), origin)] : []
-  const bare = { origin, files: new Map(root.map(file => [file.Path, file])), isIgnored: () => false }
+  const files = new Map(root.map(file => [file.Path, file]))
+  const bare = { origin, files, ignored: new Map(), isLeftOut: () => false }
   if (source === undefined || folder.content === 'none') return bare
   try {
-    const statusOf = await readGitStatus(folder, source, options)
-    const { found, ignored } = walk(folder, statusOf)
-    const files = new Map(bare.files)
-    for (const [path, stats] of found) {
-      options.signal.throwIfAborted()
-      const content = await contentOf(localPathOf(folder, path), stats)
-      files.set(path, entryOf(path, content, stats, statusOf(path) === 'tracked' ? undefined : origin))
-    }
-    const isLeftOut = (path: string): boolean => ignored.has(path) || (path !== '' && isLeftOut(parentOf(path)))
-    return { origin, files, isIgnored: path => isLeftOut(path) && mayExist(localPathOf(folder, path)) }
+    return await listFiles(folder, bare, await readGitStatus(folder, source, options), options.signal)
   } catch (error) {
     options.signal.throwIfAborted()
     return { ...bare, problem: messageOf(error) }
   }
+}
+
+export function hasFiles({ files }: LocalFolder): boolean {
+  return files.size > Number(files.has(''))
+}
+
+/** The `Origin` of the files that git ignores. */
+export function ignoredOrigin({ origin }: Pick<LocalFolder, 'origin'>): string {
+  return IGNORED + origin
+}
+
+export function isIgnored({ Origin }: SentFile): boolean {
+  return Origin?.startsWith(IGNORED) === true
 }
 
 /** The file on this computer for a path of the volume. */
@@ -63,31 +87,78 @@ export function localPathOf({ source, content }: DataFolder, path: string): stri
   return content === 'file' ? realpathSync.native(source) : join(source, path)
 }
 
-function walk(folder: DataFolder, statusOf: GitStatus) {
-  const found = new Map<string, Stats>()
-  const ignored = new Set<string>()
-  const isLeftOut = (path: string): boolean =>
+/** Ignored files come last, so that a large or unreadable part of them does not stop the others. */
+async function listFiles(
+  folder: DataFolder,
+  bare: LocalFolder,
+  statusOf: GitStatus,
+  signal: AbortSignal,
+): Promise<LocalFolder> {
+  const { origin } = bare
+  const files = new Map(bare.files)
+  const add = async ({ found }: Walked): Promise<void> => {
+    const entries: SentFile[] = []
+    for (const [path, stats] of found) {
+      signal.throwIfAborted()
+      const Origin = { tracked: undefined, untracked: origin, ignored: ignoredOrigin(bare) }[statusOf(path)]
+      entries.push(entryOf(path, await contentOf(localPathOf(folder, path), stats), stats, Origin))
+    }
+    for (const entry of entries) files.set(entry.Path, entry)
+  }
+  const isDeferred = (path: string): boolean =>
     folder.isOfPreview ? statusOf(path) !== 'tracked' : statusOf(path) === 'ignored'
-  let bytes = 0
+  const first = walk(folder, [folder.content === 'file' ? basename(folder.source) : ''], isDeferred, NOTHING_USED)
+  await add(first)
+  let { used } = first
+  const ignored = new Map<string, string | undefined>()
+  const unlisted = new Set(first.skipped)
+  for (const [top, paths] of groupBy(first.deferred, outermostWithout(first.found)))
+    try {
+      if (folder.isOfPreview) throw new Error('a preview gets only the files that git tracks, unless the mount has :ro')
+      const next = walk(folder, paths, () => false, used)
+      await add(next)
+      used = next.used
+      for (const path of next.skipped) unlisted.add(path)
+      ignored.set(top, undefined)
+    } catch (error) {
+      signal.throwIfAborted()
+      for (const path of paths) unlisted.add(path)
+      ignored.set(top, messageOf(error))
+    }
+  const isUnlisted = (path: string): boolean => unlisted.has(path) || (path !== '' && isUnlisted(parentOf(path)))
+  return { origin, files, ignored, isLeftOut: path => isUnlisted(path) && mayExist(localPathOf(folder, path)) }
+}
+
+/** Maps a path to the outermost folder above it that has none of `files`, or else to itself. */
+function outermostWithout(files: ReadonlyMap<string, Stats>): (path: string) => string {
+  const occupied = new Set<string>()
+  for (const [path, stats] of files)
+    for (let inner = path; !stats.isDirectory() && inner !== ''; inner = parentOf(inner)) occupied.add(parentOf(inner))
+  const topOf = (path: string): string => (path === '' || occupied.has(parentOf(path)) ? path : topOf(parentOf(path)))
+  return topOf
+}
+
+function walk(folder: DataFolder, tops: readonly string[], isDeferred: (path: string) => boolean, used: Used): Walked {
+  const [found, deferred, skipped] = [new Map<string, Stats>(), [] as string[], [] as string[]]
+  let { entries, bytes } = used
+  const visitEntries = (path: string): void => {
+    for (const name of readdirSync(join(folder.source, path)).sort()) visit(posix.join(path, name))
+  }
   const visit = (path: string): void => {
     const name = posix.basename(path)
-    const stats = name === '.git' || isLeftOut(path) ? undefined : lstatSync(localPathOf(folder, path))
-    if (
-      stats === undefined ||
-      isPlaceholder(name) ||
-      !(stats.isFile() || stats.isDirectory() || stats.isSymbolicLink())
-    )
-      return void ignored.add(path)
-    if (found.set(path, stats).size > TREE_ENTRIES_MAX)
-      throw new Error(`it has more than ${TREE_ENTRIES_MAX} files and folders that git does not ignore`)
+    if (name === '.git' || isPlaceholder(name)) return void skipped.push(path)
+    if (isDeferred(path)) return void deferred.push(path)
+    if (path === '') return visitEntries(path)
+    const stats = lstatSync(localPathOf(folder, path))
+    if (!(stats.isFile() || stats.isDirectory() || stats.isSymbolicLink())) return void skipped.push(path)
+    if (++entries > TREE_ENTRIES_MAX) throw new Error(`it has more than ${TREE_ENTRIES_MAX} files and folders`)
     if ((bytes += stats.isFile() ? stats.size : 0) > TREE_BYTES_MAX)
-      throw new Error(`it has more than ${TREE_BYTES_MAX / 2 ** 20} MiB that git does not ignore`)
-    if (stats.isDirectory()) for (const each of readdirSync(join(folder.source, path)).sort()) visit(`${path}/${each}`)
+      throw new Error(`it has more than ${TREE_BYTES_MAX / 2 ** 20} MiB`)
+    found.set(path, stats)
+    if (stats.isDirectory()) visitEntries(path)
   }
-  if (folder.content === 'file') visit(basename(folder.source))
-  else if (statusOf('') === 'ignored') ignored.add('')
-  else for (const name of readdirSync(folder.source).sort()) visit(name)
-  return { found, ignored }
+  for (const top of tops) visit(top)
+  return { found, deferred, skipped, used: { entries, bytes } }
 }
 
 function mayExist(path: string): boolean {

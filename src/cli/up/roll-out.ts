@@ -159,7 +159,7 @@ async function planAndDeploy(
   options: RollOutOptions,
 ): Promise<DeployResult> {
   const { stack } = project
-  const folders = await readFolders(context, project, plainRequest, options)
+  const folders = await readFolders(context, project, plainRequest, initialState.services, options)
   const request = withFolderVersions(plainRequest, folders, initialState.services)
   const { plan, state } = await planWhenIdle(context, stack, request, initialState, options)
   assertUnselectedNotPruned(plan, options)

@@ -53,17 +53,17 @@ test('a file that a container has consumed is not sent again', async () => {
   assert.equal(await world.up(), 'unchanged')
 })
 
-test('git decides what is sent, and what another computer may delete', async () => {
+test('git decides what another computer may delete', async () => {
   using world = new FolderWorld()
   git(world, 'init')
   world.edit({ '.gitignore': '*.pyc\n', 'x/tracked': '1', 'x/a.pyc': '1', untracked: '1', later: '1' })
   git(world, 'add', 'folder/x')
   await world.up()
-  assert.deepEqual(world.files(), { later: '1', untracked: '1', 'x/tracked': '1' })
+  assert.deepEqual(world.files(), { later: '1', untracked: '1', 'x/a.pyc': '1', 'x/tracked': '1' })
   world.edit({ '.gitignore': '*.pyc\nlater\n', later: '2', 'x/tracked': undefined, untracked: undefined })
   git(world, 'rm', '--cached', '-f', 'folder/x/tracked')
   await world.up({ origin: 'another computer' })
-  assert.deepEqual(world.files(), { later: '1', untracked: '1' })
+  assert.deepEqual(world.files(), { later: '2', untracked: '1', 'x/a.pyc': '1' })
 })
 
 test('a folder that was emptied here deletes nothing', async () => {
@@ -71,7 +71,8 @@ test('a folder that was emptied here deletes nothing', async () => {
   world.edit({ upload: '1' })
   await world.up()
   world.edit({ upload: undefined })
-  assert.equal(await world.up(), 'unchanged')
+  assert.equal(await world.up({ isForced: true }), 'held: upload')
+  assert.deepEqual(world.files(), { upload: '1' })
 })
 
 test('a replaced file keeps its mode in the volume, and a mounted one its inode', async () => {
@@ -198,7 +199,7 @@ async function runHistory(seed: number): Promise<number> {
       crashAfter: pick([1, 9, 9, 9, 9]),
     }
     const outcome = await world.up(options).catch(messageOf)
-    assert.match(outcome, /^(sent|unchanged|conflict|crash|a container has)/)
+    assert.match(outcome, /^(sent|unchanged|held|conflict|crash|a container has)/)
     if (/^(conflict|a container)/.test(outcome)) assert.deepEqual(world.files(), before, outcome)
     appendToOpenFiles()
     if (outcome !== 'sent') return

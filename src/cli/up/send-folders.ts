@@ -17,6 +17,7 @@ import { packTar } from '../../system/tar.ts'
 import type { CliContext } from '../cli-context.ts'
 import { withSlashes } from '../local-files.ts'
 import { compareFolder, isFile, type Comparison } from './compare-folder.ts'
+import { selectFiles, type HeldPath, type VolumeReader } from './ignored-files.ts'
 import { listFolder, localPathOf, type LocalFolder } from './local-folder.ts'
 
 export const OUTDATED_CLUSTER = `that needs ${versionNeeded('sent-folders')} on the managers and on the volume's node`
@@ -32,6 +33,8 @@ export interface FolderState {
   /** Absent if the folder cannot be compared. Then `obstacle` says why, unless the volume has no record. */
   readonly comparison?: Comparison
   readonly obstacle?: string
+  /** The ignored paths that the comparison leaves out, although they have changed or may have. */
+  readonly held?: readonly HeldPath[]
   /** Where removed services had this folder as a bind mount. */
   readonly bound?: { readonly path: string; readonly node: string } | undefined
 }
@@ -39,7 +42,7 @@ export interface FolderState {
 export interface FolderOptions {
   /** Set when deploying a followed stack's commit. */
   readonly isUnattended?: boolean
-  /** The absolute paths of folders whose changes are sent although their volumes have no record. */
+  /** The absolute paths of folders whose changes are sent although their volumes have no record, or git ignores them. */
   readonly sends?: readonly string[]
   /** By host path: the node on which removed services of the stack wrote it. */
   readonly pathNodes?: Readonly<Record<string, string>>
@@ -50,20 +53,21 @@ export async function readFolders(
   context: CliContext,
   { stack, model, data }: Project,
   { Services }: StackRequest,
+  deployed: readonly Service[],
   { isUnattended: isCommit = false, sends = [], pathNodes = {} }: FolderOptions,
 ): Promise<readonly FolderState[]> {
   const mounted = (Services ?? []).flatMap(mountsOf).map(({ Source }) => Source)
   const read = async (folder: DataFolder, name: string): Promise<FolderState> => {
     const local = await listFolder(folder, { environment: context.environment, signal: context.signal, isCommit })
-    const api = context.api()
     try {
-      const { Sent: sent } = await api.get(`${routeOf(name)}/sent`, { stack })
-      const before = sent ?? (sends.includes(folder.source) ? NOTHING_SENT : undefined)
-      if (before === undefined) return { folder, name, local }
+      const { Sent: sent } = await context.api().get(`${routeOf(name)}/sent`, { stack })
+      const isForced = sends.includes(folder.source)
+      if (sent === undefined && !isForced) return { folder, name, local }
       if (local.problem !== undefined) return { folder, name, local, sent, obstacle: local.problem }
-      const find = async (Paths: readonly string[]) =>
-        (await api.post(`${routeOf(name)}/files`, { Paths }, { stack })).Files
-      return { folder, name, local, sent, comparison: await compareFolder(local, before, mountedIn(folder), find) }
+      const volume = volumeReader(context, stack, name, deployed)
+      const selected = await selectFiles(folder, local, sent ?? NOTHING_SENT, volume, isForced)
+      const comparison = await compareFolder(selected.local, selected.before, mountedIn(folder), volume.find)
+      return { folder, name, local, sent, comparison, held: selected.held }
     } catch (error) {
       if (!hasCode(error, 'api-error')) throw error
       return { folder, name, local, obstacle: isOutdated(error) ? OUTDATED_CLUSTER : messageOf(error) }
@@ -77,6 +81,21 @@ export async function readFolders(
       .filter(([, name]) => mounted.includes(name))
       .map(async ([folder, name]) => ({ ...(await read(folder, name)), bound: findBound(folder, pathNodes, mounted) })),
   )
+}
+
+function volumeReader(context: CliContext, stack: string, name: string, deployed: readonly Service[]): VolumeReader {
+  const ask = async (body: object) => context.api().post(`${routeOf(name)}/files`, body, { stack })
+  const users = deployed.filter(({ Spec }) => mountsOf(Spec ?? {}).some(({ Source }) => Source === name))
+  return {
+    find: async Paths => (await ask({ Paths })).Files,
+    list: async Below => {
+      const { Listing: listing } = await ask({ Below })
+      if (listing === undefined) return undefined
+      // A volume's time is rounded down to seconds. A move renews it, as `down` renews that of the services.
+      const times = [Date.parse(listing.CreatedAt) + 1000, ...users.map(({ CreatedAt = '' }) => Date.parse(CreatedAt))]
+      return { files: listing.Files, isComplete: listing.IsComplete, filledAtMs: Math.min(...times) }
+    },
+  }
 }
 
 /** The project may lie elsewhere on the node, so a path counts if it ends as the folder's does, and is not mounted. */

@@ -3,9 +3,12 @@ import { hostname } from 'node:os'
 import { FOLDER, MISSING, type FileChange } from '../../api/engine/sent-files.ts'
 import type { StackPlan } from '../../api/engine/stack-json.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { printableLine } from '../../base/text/printable.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import type { Risk } from './check-plan.ts'
+import type { HeldPath } from './ignored-files.ts'
+import { hasFiles } from './local-folder.ts'
 import { updateOf, type FolderState } from './send-folders.ts'
 
 const FILES_SHOWN_MAX = 50
@@ -17,6 +20,7 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
     if (lines.length > 0) print(context, lines.join('\n'))
     const warning = isNew(state, plan) ? undefined : whyNotSent(state)
     if (warning !== undefined) printError(context, `Warning: nothing of ${state.folder.path} is sent: ${warning}`)
+    for (const line of isNew(state, plan) ? [] : heldLines(state)) printError(context, line)
   }
   const kept = folders.filter(state => !isNew(state, plan))
   if (kept.length === 0) return
@@ -27,7 +31,7 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
 /** The folders whose changes this deployment does not send. */
 export function unsentFolders(folders: readonly FolderState[], plan: StackPlan): readonly string[] {
   return folders
-    .filter(state => !isNew(state, plan) && whyNotSent(state) !== undefined)
+    .filter(state => !isNew(state, plan) && (whyNotSent(state) !== undefined || heldLines(state).length > 0))
     .map(({ folder }) => folder.path)
 }
 
@@ -90,14 +94,22 @@ function whyNotSent({ folder, name, local, comparison, obstacle }: FolderState):
   if (comparison !== undefined && comparison.conflicts.length > 0)
     return (
       `that would replace or delete ${namesOf(comparison.conflicts)}, which a container may have written in the ` +
-      `volume ${name}. If this folder has only local data, let git ignore it. Otherwise make those files the same ` +
+      `volume ${name}. If those files are local data, let git ignore them. Otherwise make them the same ` +
       'on both sides with shoal volume cp, and run the command again'
     )
-  const hasFiles = local.problem !== undefined || [...local.files.keys()].some(path => path !== '')
-  if (comparison !== undefined || !hasFiles) return undefined
-  return (
-    obstacle ?? `its volume has no record of what was sent. To send changes from now on: shoal up --send ${folder.path}`
-  )
+  const mayHaveFiles = local.problem !== undefined || local.ignored.size > 0 || hasFiles(local)
+  if (comparison !== undefined || !mayHaveFiles) return undefined
+  const remedy = `If it is not local data, send its changes from now on: shoal up --send ${folder.path}`
+  return obstacle ?? `its volume has no record of what was sent. ${remedy}`
+}
+
+function heldLines({ folder, held = [] }: FolderState): readonly string[] {
+  const shown = ({ path }: HeldPath): string =>
+    path === '' || folder.content === 'file' ? folder.path : `${folder.path.replace(/\/$/, '')}/${path}`
+  return [...groupBy(held, ({ reason }) => reason)].map(([reason, paths]) => {
+    const remedy = paths[0]?.mayForce ? `. If it is not local data: shoal up --send ${folder.path}` : ''
+    return `Not sent: ${namesOf(paths.map(shown))}, since ${printableLine(reason)}${remedy}`
+  })
 }
 
 function copyHint(state: FolderState | undefined): string {

@@ -502,3 +502,28 @@ test('a read-only folder outside the project is accepted while it has nothing to
   assert.equal(await refusal(compose, { '../plugins/': '' }), '')
   assert.match(await refusal(compose, { '../plugins/.key': 'x' }), /is outside the project/)
 })
+
+test('a folder is a read-only copy for tasks that cannot share a node', async () => {
+  const files = { 'conf/a': '1', 'uploads/a': '1' }
+  const service = (keys: object, volume = './conf:/etc/app') => ({ image: 'x', volumes: [volume], ...keys })
+  const placed = (constraint: string) => service({ deploy: { placement: { constraints: [constraint] } } })
+  const apart = { deploy: { replicas: 2, placement: { max_replicas_per_node: 1 } } }
+  const resultOf = async (services: object): Promise<string> => {
+    const project = await adapt(JSON.stringify({ services }), files)
+    return `${webOf(project).volumes?.[0]?.type} ${project.warnings.join()}`
+  }
+  for (const services of [
+    { web: service(apart) },
+    { web: service({ scale: 2, ports: [{ target: 80, published: '80', mode: 'host' }] }) },
+    { web: placed('node.role==manager'), other: placed('node.role == worker') },
+    { web: placed('node.labels.db==true'), other: placed('node.labels.db!=true') },
+  ])
+    assert.match(await resultOf(services), /^image .*read-only copy/, JSON.stringify(services))
+  assert.equal(await resultOf({ web: placed('node.role==manager'), other: placed('node.role!=worker') }), 'volume ')
+  assert.match(
+    await resultOf({ web: service({ scale: 2 }) }),
+    /^volume .*compose.yaml:1.*replicas share a node.*add :ro/,
+  )
+  for (const volume of ['./conf:/etc/app:rw', './uploads:/uploads'])
+    assert.match(await resultOf({ web: service(apart, volume) }), /^volume .*which the file does not allow.*add :ro/)
+})

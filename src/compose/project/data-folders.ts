@@ -6,12 +6,13 @@ import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
+import { isSingleReplica } from './adapt-services.ts'
 import { reporterAt } from './reporter.ts'
 import { withConstraint, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
-import { hasFiles, isWritten, kindOf } from './written-mounts.ts'
+import { hasFiles, isWritten, kindOf, needsSeveralNodes } from './written-mounts.ts'
 
 /** A folder or file of the project whose data a volume keeps. */
 export interface DataFolder {
@@ -109,7 +110,10 @@ export function withDataVolumes(
   faults: Faults,
 ): { readonly model: StackModel; readonly folders: readonly DataFolder[] } {
   const uses = relativeMountsOf(model)
-  const outermost = outermostData(uses, layout)
+  // Not even a deployed volume can serve tasks on several nodes. `up` asks before it detaches one.
+  const isCopied = ({ source, mount }: RelativeMount): boolean =>
+    !isWritten(mount, layout.copies ?? new Set()) && kindOf(source) === 'folder' && needsSeveralNodes(model, source)
+  const outermost = outermostData(uses, layout).filter(use => !isCopied(use))
   const folders = outermost.map(use => {
     const folder = dataFolderOf(use, uses, layout)
     if (folder.content !== 'none' && !isWithin(layout.root, realpathSync.native(use.source)))
@@ -118,6 +122,7 @@ export function withDataVolumes(
         `${folder.path} is outside the project, so its files are not sent. Move it into the project, or use a named ` +
           'volume and copy them there with shoal volume cp',
       )
+    warnOfOneNode(model, use.source, uses, faults)
     return folder
   })
   const labels = { [DATA_FOLDER_LABEL]: 'true' }
@@ -130,6 +135,21 @@ export function withDataVolumes(
       : { ...service, volumes: service.volumes.map(mount => asVolume(mount, folders)) },
   )
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
+}
+
+/** A volume keeps all its tasks on one node, which a file with replicas or constraints does not expect. */
+function warnOfOneNode(model: StackModel, folder: string, uses: readonly RelativeMount[], faults: Faults): void {
+  const users = uses.filter(({ source }) => isWithin(folder, source))
+  const isImpossible = needsSeveralNodes(model, folder)
+  if (!isImpossible && users.every(({ service }) => isSingleReplica(service))) return
+  const effect = isImpossible
+    ? 'its tasks have to share a node, which the file does not allow'
+    : 'its replicas share a node'
+  for (const { name, at, mount } of users.filter(use => use.mount.read_only !== true))
+    reporterAt(model, faults, ['services', name, 'volumes', at]).warn(
+      [],
+      `${mount.relative?.path} is writable, so ${effect}. If they only read it, add :ro`,
+    )
 }
 
 /** The volume that each data folder would get: its key, by the folder's path as written. */

@@ -1,10 +1,15 @@
 /** Tells the relative mounts that services write from those that are sent as read-only copies. */
 import { readdirSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
-import type { MountModel } from '../model-service.ts'
+import { isAboutServices, readConstraint, type Constraint } from '../../api/swarm/parse-constraint.ts'
+import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
+import { isWithin } from './local-tree.ts'
+import { constraintsOf, isGlobal } from './ties.ts'
 
 const DATA_FILE = /\.(db|sqlite3?|log|rdb|aof|pid|sock)$|^(acme|db|data|database)\.json$/i
+const DATA_FOLDER =
+  /(^|[-_.])((pg)?data|db|databases?|storage|uploads?|media|logs?|backups?|cache|state|letsencrypt|postgres(ql)?|mysql|mariadb|mongo(db)?|redis)$/i
 /**
  * Names of configuration files and scripts, which should exist in the project: a missing one is not taken for a folder.
  * Compose would create one in its place.
@@ -31,21 +36,47 @@ export function isWritten(mount: MountModel, copies: ReadonlySet<string>): boole
 
 /**
  * The sources that are sent read-only although they lack `:ro`: those that are deployed so, since a volume would
- * replace and move their tasks, and those of global services, whose nodes cannot share a volume.
+ * replace and move their tasks, and those whose tasks are on several nodes, which cannot share a volume.
  */
-export function foldersKeptAsCopies({ services }: StackModel, deployed?: DeployedCopies): ReadonlySet<string> {
-  const sources = Object.entries(services).flatMap(([name, { volumes = [], deploy }]) =>
-    volumes.flatMap(({ source = '', target = '', relative, read_only: isReadOnly }) => {
+export function foldersKeptAsCopies(model: StackModel, deployed?: DeployedCopies): ReadonlySet<string> {
+  const sources = Object.entries(model.services).flatMap(([name, service]) =>
+    (service.volumes ?? []).flatMap(({ source = '', target = '', relative, read_only: isReadOnly }) => {
       if (relative === undefined || isReadOnly === true) return []
       const isDeployed = deployed?.get(name)?.includes(target) === true
-      return isDeployed || (deploy?.mode?.startsWith('global') === true && hasFiles(source)) ? source : []
+      const isSpread = isGlobal(service) || (needsSeveralNodes(model, source) && !isNamedLikeData(source))
+      return isDeployed || (isSpread && hasFiles(source)) ? source : []
     }),
   )
   return new Set(sources)
 }
 
+/** Whether the file keeps the tasks that mount a folder from running on one node. */
+export function needsSeveralNodes({ services }: StackModel, source: string): boolean {
+  const users = Object.values(services).filter(({ volumes = [] }) =>
+    volumes.some(mount => mount.relative !== undefined && isWithin(source, mount.source ?? '')),
+  )
+  const constraints = users.flatMap(constraintsOf).flatMap(text => readConstraint(text) ?? [])
+  return users.some(hasReplicasApart) || constraints.some(one => constraints.some(other => contradicts(one, other)))
+}
+
+function hasReplicasApart({ deploy, scale, ports = [] }: ServiceModel): boolean {
+  const hasHostPort = ports.some(({ mode, published }) => mode === 'host' && Number(published) > 0)
+  return (deploy?.replicas ?? scale ?? 1) > (hasHostPort ? 1 : deploy?.placement?.max_replicas_per_node || Infinity)
+}
+
+function contradicts(one: Constraint, other: Constraint): boolean {
+  if (one.key !== other.key || one.operator !== '==' || isAboutServices(one)) return false
+  const isSameValue = one.values.join().toLowerCase() === other.values.join().toLowerCase()
+  return other.operator === (isSameValue ? '!=' : '==')
+}
+
 export function isDataFile(path: string): boolean {
   return DATA_FILE.test(basename(path))
+}
+
+/** A guess, which only ever keeps files from being replaced or made read-only. */
+export function isNamedLikeData(path: string): boolean {
+  return isDataFile(path) || DATA_FOLDER.test(basename(path))
 }
 
 export function kindOf(source: string): 'missing' | 'folder' | 'file' | 'other' {

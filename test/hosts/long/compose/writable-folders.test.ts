@@ -145,7 +145,13 @@ test("a laptop's PostgreSQL folder does not reach the one in production", async 
 
   project.save('postgres\n', '.gitignore')
   assert.equal((await run('git', ['init', '-q', project.folder])).status, 0)
-  assert.doesNotMatch(await project.run('up -q --yes'), /Warning: nothing|gets the changes/)
+  const said = await project.run('up -q --yes')
+  assert.match(said, /Not sent: \.\/postgres, since git ignores it[^]*without the changes/)
+  assert.doesNotMatch(said, /gets the changes/)
+  assert.match(
+    await project.run('up -q --yes --send ./postgres'),
+    /nothing of \.\/postgres is sent: that would replace/,
+  )
   assert.equal(await project.run('compose ps -q'), container)
   await writer.progress()
   assert.equal((await writer.lost()).length, 0)

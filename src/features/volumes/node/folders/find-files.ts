@@ -2,7 +2,17 @@
 import { createReadStream } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import type { ConfinedRoot, PinnedFile } from '../../../../../agent/engine/files/confined-root.ts'
-import { FOLDER, LINK, MISSING, OTHER, SENT_FILE_BYTES_MAX, type FoundFile } from '../../../../api/engine/sent-files.ts'
+import {
+  FOLDER,
+  LINK,
+  LISTED_FILES_MAX,
+  MISSING,
+  OTHER,
+  SENT_FILE_BYTES_MAX,
+  type FileListing,
+  type FoundFile,
+  type ListedFile,
+} from '../../../../api/engine/sent-files.ts'
 import { sha256OfStream } from '../../../../system/sha256.ts'
 
 /**
@@ -22,6 +32,27 @@ export async function openPath(root: ConfinedRoot, path: string): Promise<Pinned
 export async function findFile(root: ConfinedRoot, path: string): Promise<FoundFile> {
   await using file = await openPath(root, path)
   return await describeFile(file)
+}
+
+/** Lists all at and below the paths, and reads no file. */
+export async function listFiles(
+  root: ConfinedRoot,
+  tops: readonly string[],
+  signal?: AbortSignal,
+): Promise<Omit<FileListing, 'CreatedAt'>> {
+  const files: ListedFile[] = []
+  const waiting = [...tops]
+  for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {
+    signal?.throwIfAborted()
+    await using file = await openPath(root, path)
+    if (file === undefined) continue
+    const [IsFolder, { size, mtimeMs }] = [file.stat.isDirectory(), file.stat]
+    files.push({ Path: path, IsFolder, Bytes: IsFolder ? 0 : size, ModifiedAtMs: mtimeMs })
+    const names = IsFolder ? await readdir(file.path) : []
+    if (files.length + waiting.length + names.length > LISTED_FILES_MAX) return { Files: files, IsComplete: false }
+    for (const name of names) waiting.push(path === '' ? name : `${path}/${name}`)
+  }
+  return { Files: files, IsComplete: true }
 }
 
 export async function describeFile(file: PinnedFile | undefined): Promise<FoundFile> {

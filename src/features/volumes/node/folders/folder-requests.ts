@@ -9,23 +9,27 @@ import { object, STRINGS } from '../../../../http/json/shape.ts'
 import type { ApiRequest } from '../../../../http/server/api-request.ts'
 import { empty, json, type Reply } from '../../../../http/server/reply.ts'
 import { isPlainLocalVolume } from '../local-data.ts'
-import { findFile } from './find-files.ts'
+import { findFile, listFiles } from './find-files.ts'
 import { updateFolder } from './update-folder.ts'
 import { whileFrozen, type FolderHost } from './while-frozen.ts'
+
+const FILES_BODY = object({ Paths: STRINGS, Below: STRINGS })
 
 export async function getSent(host: FolderHost, name: string): Promise<Reply> {
   return json({ Sent: await readSentRecord(HOST_FILES, await dataFolder(host, name)) })
 }
 
 export async function findFiles(host: FolderHost, name: string, request: ApiRequest): Promise<Reply> {
-  const { Paths = [] } = await request.json<{ Paths?: readonly string[] }>(object({ Paths: STRINGS }))
+  const { Paths = [], Below } = await request.json<Partial<Record<'Paths' | 'Below', readonly string[]>>>(FILES_BODY)
   await using root = await ConfinedRoot.open(await dataFolder(host, name), { writable: false })
   const files: FoundFile[] = []
   for (const path of Paths) {
     request.signal.throwIfAborted()
     files.push(await findFile(root, path))
   }
-  return json({ Files: files })
+  if (Below === undefined) return json({ Files: files })
+  const { CreatedAt = '' } = await host.engine.volumes.inspect(name)
+  return json({ Files: files, Listing: { ...(await listFiles(root, Below, request.signal)), CreatedAt } })
 }
 
 export async function putSent(host: FolderHost, name: string, { body }: ApiRequest): Promise<Reply> {

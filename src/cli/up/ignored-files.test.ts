@@ -1,0 +1,119 @@
+/** Build output and local data, both of which git ignores, on real folders. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, truncateSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'node:test'
+import { FolderWorld } from '../../../test/support/folder-world.ts'
+import { TREE_BYTES_MAX } from '../../compose/project/local-tree.ts'
+
+type Files = Readonly<Record<string, string>>
+
+/** A checkout whose folder has filled its volume. All that `ignore` does not match is tracked. */
+async function deployed(name: string, ignore: string, files: Files, { recordsIgnored = true } = {}) {
+  const world = new FolderWorld([], name)
+  world.edit(files)
+  writeFileSync(join(world.local, '../.gitignore'), ignore)
+  execFileSync('sh', ['-c', 'git init -q && git add -A'], { cwd: dirname(world.local), stdio: 'ignore' })
+  await world.fill({ recordsIgnored })
+  return world
+}
+
+const BUILD = { 'index.html': 'one', 'assets/app.1.js': '1' }
+const NEXT_BUILD = { 'index.html': 'two', 'assets/app.2.js': '2' }
+const REBUILD = { ...NEXT_BUILD, 'assets/app.1.js': undefined }
+
+test('a new build replaces the old one, from any computer, however git ignores it and whoever filled the volume', async () => {
+  for (const ignore of ['dist', 'dist/assets', 'dist/*\n!dist/.gitkeep', '*.js'])
+    for (const origin of [undefined, 'a fresh runner'])
+      for (const recordsIgnored of [true, false]) {
+        const story = JSON.stringify({ ignore, origin, recordsIgnored })
+        using world = await deployed('dist', ignore, { ...BUILD, '.gitkeep': '' }, { recordsIgnored })
+        world.edit(REBUILD)
+        assert.equal(await world.up({ origin }), 'sent', story)
+        assert.deepEqual([world.files(), world.foreign], [{ ...NEXT_BUILD, '.gitkeep': '' }, []], story)
+        assert.equal(await world.up({ origin }), 'unchanged', story)
+      }
+})
+
+test('a page that is only added or removed arrives, also beside a mount point', async () => {
+  using world = await deployed('dist', 'dist', BUILD)
+  mkdirSync(join(world.data, 'mounted'))
+  world.edit({ 'new.html': '1' })
+  assert.equal(await world.up(), 'sent')
+  world.edit({ 'new.html': undefined })
+  assert.equal(await world.up(), 'sent')
+  assert.deepEqual(world.files(), BUILD)
+})
+
+test('a new build arrives beside the file that an entrypoint has added', async () => {
+  using world = await deployed('dist', 'dist', BUILD)
+  world.write({ 'config.js': 'theirs' })
+  world.edit(REBUILD)
+  assert.equal(await world.up(), 'sent')
+  assert.deepEqual(world.files(), { ...NEXT_BUILD, 'config.js': 'theirs' })
+})
+
+test('local data stays here, and is named', async () => {
+  const stories: readonly (readonly [name: string, first: Files, theirs: Files, mine: Files])[] = [
+    ['uploads', { a: '1' }, {}, { b: 'test' }],
+    ['files', { a: '1' }, { b: 'theirs' }, { c: 'test' }],
+    ['files', {}, {}, { a: 'test' }],
+    ['store', { users: '1', orders: '1' }, { orders: 'theirs' }, { users: 'test' }],
+    ['store', { app: '1' }, { 'app-wal': 'theirs' }, { app: 'test' }],
+    ['store', { 'app.sqlite': '1' }, {}, { 'app.sqlite': 'test' }],
+    ['pg', {}, { control: 'theirs' }, { control: 'test', 'base/1': 'test' }],
+  ]
+  for (const [name, first, theirs, mine] of stories)
+    for (const recordsIgnored of [true, false]) {
+      const story = JSON.stringify({ name, theirs, mine, recordsIgnored })
+      using world = await deployed(name, name, first, { recordsIgnored })
+      world.write(theirs)
+      world.edit(mine)
+      assert.equal(await world.up(), 'held: .', story)
+      assert.deepEqual(world.files(), { ...first, ...theirs }, story)
+    }
+})
+
+test('data that has changed only in the volume is no change', async () => {
+  using world = await deployed('data', 'data', { a: '1', b: '1' })
+  world.write({ a: 'theirs', b: undefined, c: 'theirs' })
+  assert.equal(await world.up(), 'unchanged')
+})
+
+test('unrelated files, or none, do not delete those that were sent', async () => {
+  using world = await deployed('files', 'files', { a: '1' })
+  world.edit({ a: undefined })
+  assert.equal(await world.up(), 'held: a')
+  world.edit({ b: 'test' })
+  assert.equal(await world.up({ origin: 'a laptop' }), 'held: .')
+  assert.deepEqual(world.files(), { a: '1' })
+})
+
+test('a checkout without the ignored files deletes none of them', async () => {
+  const ignored = { 'site.key': '1', 'build/app.js': '1' }
+  using world = await deployed('site', '*.key\nbuild', { page: '1', ...ignored })
+  world.edit({ page: '2', 'site.key': undefined, build: undefined })
+  assert.equal(await world.up({ origin: 'a colleague' }), 'sent')
+  assert.equal(await world.up(), 'held: build,site.key')
+  assert.deepEqual(world.files(), { page: '2', ...ignored })
+})
+
+test('ignored files that containers write, or that are too large, do not stop the others', async () => {
+  using world = await deployed('dags', '*.pyc\nmodel', { 'a.py': '1', 'a.pyc': '1' })
+  world.write({ 'a.pyc': 'theirs' })
+  world.edit({ 'a.py': '2', 'a.pyc': '2', model: '' })
+  truncateSync(join(world.local, 'model'), TREE_BYTES_MAX + 1)
+  assert.equal(await world.up(), 'held: model,a.pyc')
+  assert.deepEqual(world.files(), { 'a.py': '2', 'a.pyc': 'theirs' })
+})
+
+test('--send sends what looks like data, but replaces nothing that a container wrote', async () => {
+  using world = await deployed('data', 'data', { a: '1' })
+  world.write({ b: 'theirs' })
+  world.edit({ a: '2' })
+  assert.equal(await world.up({ isForced: true }), 'sent')
+  world.edit({ b: 'test' })
+  assert.equal(await world.up({ isForced: true }), 'conflict: b')
+  assert.deepEqual(world.files(), { a: '2', b: 'theirs' })
+})
