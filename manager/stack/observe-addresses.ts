@@ -1,7 +1,7 @@
 /** Has a few nodes send one request along each address, and merges what they saw. */
 import type { AddressSurvey } from '../../src/api/generated/addresses.ts'
 import type { AddressReport, Node, Observation, ObservedAddress } from '../../src/api/generated/objects.ts'
-import { addressFault } from '../../src/api/swarm/address-report.ts'
+import { addressFault, NO_NODE_RESPONDS } from '../../src/api/swarm/address-report.ts'
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
 import { absenceOf, hostnameOf } from './absent-nodes.ts'
@@ -94,7 +94,7 @@ function merge(address: StackAddress, replies: Replies): ObservedAddress {
   // The causes are in `proxyFaults`.
   if (isRoute && unknown.length === 0) return { service, key, isRoute, seen: { state: 'unserved', note: '' } }
   const areTooOld = unknown.length > 0 && !unknown.some(isNewEnough)
-  const note = areTooOld ? `the nodes need ${versionNeeded('address-surveys')}` : 'no node responds'
+  const note = areTooOld ? `the nodes need ${versionNeeded('address-surveys')}` : NO_NODE_RESPONDS
   return { service, key, isRoute, seen: unchecked(note) }
 }
 

@@ -5,6 +5,8 @@ import type { AddressReport, ObservedAddress } from '../generated/objects.ts'
 export const ADDRESS_REQUEST_TIMEOUT_MS = 10_000
 /** How long silent addresses are tried again, since a server may open its ports one after another. */
 export const ADDRESS_PATIENCE_MS = 30_000
+/** The note of an address that could have been checked. */
+export const NO_NODE_RESPONDS = 'no node responds'
 
 export interface AddressFault {
   /** The service that does not answer; empty if the ingress is at fault. */

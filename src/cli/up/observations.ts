@@ -1,5 +1,5 @@
 /** Says what the cluster has observed of a deployment: whether its addresses answer, and which nodes lag behind. */
-import { ADDRESS_PATIENCE_MS } from '../../api/swarm/address-report.ts'
+import { ADDRESS_PATIENCE_MS, NO_NODE_RESPONDS } from '../../api/swarm/address-report.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -100,18 +100,23 @@ function nodeWaits(seen: StackAddresses | undefined): readonly string[] {
 
 function addressWait(seen: StackAddresses | undefined): readonly string[] {
   if (seen?.Report?.IsFinal !== false) return []
-  return [`Waiting, since ${seen.Report.Fault ? faultText(seen.Report.Fault) : 'no node responds'}`]
+  return [`Waiting, since ${seen.Report.Fault ? faultText(seen.Report.Fault) : NO_NODE_RESPONDS}`]
 }
 
 function nodeNames(nodes: readonly AbsentNodeJson[]): string {
   return someNames(nodes.map(({ Hostname, State }) => `${Hostname} (${ABSENCES[State]})`))
 }
 
-/** Says so if nothing has answered, as when the only TCP port beside a UDP port is silent. */
+/**
+ * Says so if nothing has answered, as when the only TCP port beside a UDP port is silent. Addresses that no request can
+ * check, such as UDP ports, raise no doubt: their stack is judged by its tasks, like one without addresses.
+ */
 export function lackOfAnswers(seen: StackAddresses | undefined): readonly string[] {
   const checked = (seen?.Report?.Addresses ?? []).filter(({ State }) => State !== 'unchecked')
   if (checked.some(({ State }) => State !== 'silent')) return []
-  return [checked.length === 0 ? 'no address was checked' : 'no address has answered']
+  if (checked.length > 0) return ['no address has answered']
+  const hasFailedCheck = seen?.Report?.Addresses.some(({ Note }) => Note === NO_NODE_RESPONDS) ?? true
+  return hasFailedCheck ? ['no address was checked'] : []
 }
 
 /** Why a stack that has no fault is not simply up. */

@@ -170,6 +170,10 @@ test('a stack is not simply up if an address is silent, none was checked, or a n
   assert.deepEqual(textOf({ Report: { ...Report, Addresses: besideUdp }, AbsentNodes: [] }), {
     text: 'is deployed, but no address has answered',
   })
+  const unchecked = (Note: string) =>
+    textOf({ Report: { ...Report, Addresses: [{ ...address, State: 'unchecked', Note }] }, AbsentNodes: [] }).text
+  assert.equal(unchecked('UDP'), 'is up to date')
+  assert.equal(unchecked('no node responds'), 'is deployed, but no address was checked')
   const Fault = { Service: 'web', Reason: 'does not answer' }
   assert.deepEqual(textOf({ Report: { ...Report, Fault }, AbsentNodes: [] }), {
     text: 'is deployed, but web does not answer',
