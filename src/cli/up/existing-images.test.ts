@@ -64,6 +64,35 @@ test('a deployed image is kept without a registry, unless another service needs 
   assert.equal(await isBuilt({ where: 'nowhere', running, others: { job: { image: 'acme/app:latest' } } }), true)
 })
 
+test('an image that Shoal has built for the stack is built again, and a pulled or pushed one is not', async () => {
+  const Digest = `sha256:${'a'.repeat(64)}`
+  const deployedAs = (image: string) => [
+    {
+      Spec: {
+        Name: 'shop_app',
+        Labels: { [IMAGE_LABEL]: image },
+        TaskTemplate: { ContainerSpec: { Image: `x@${Digest}` } },
+      },
+    },
+  ]
+  const image = {
+    Repository: 'acme/app',
+    Tag: 'latest',
+    Digest,
+    Size: 0,
+    Platform: '',
+    PushedAt: '',
+    Superseded: false,
+    Managers: [],
+  }
+  const [built, running] = [[{ ...image, Stack: 'shop' }], deployedAs('acme/app')]
+  assert.equal(await isBuilt({ running, stored: built }), true)
+  assert.equal(await isBuilt({ running: [], stored: built }), true)
+  for (const stored of [[], [image], [{ ...image, Stack: 'other' }]])
+    assert.equal(await isBuilt({ running, stored }), false)
+  assert.equal(await isBuilt({ running: deployedAs('acme/app:next'), stored: built }), false)
+})
+
 test('an image is built if it has no name, or if the deployment depends on its build', async () => {
   const situations: readonly Situation[] = [
     { app: { image: undefined } },

@@ -1,5 +1,6 @@
 /** Decides whether a service with both `image` and `build` is built, or runs the image that exists under that name. */
 import { existsSync } from 'node:fs'
+import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { hasCode } from '../../base/errors.ts'
 import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
@@ -15,6 +16,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 import { describeImage } from '../registry/describe-image.ts'
 import { registryAuth } from '../registry/pull-image.ts'
 import { convertBuilds, type StackBuild } from '../stack/convert-builds.ts'
+import { imageIn } from '../stack/pin-request.ts'
 import { withImageNames } from '../stack/project.ts'
 import type { PulledServices } from './pulled-services.ts'
 
@@ -26,6 +28,10 @@ export interface ExistingImageOptions {
   readonly withRegistryAuth: boolean
   readonly running: readonly Service[]
   readonly pulled: Pick<PulledServices, 'isBuilt'> | undefined
+  /** The cluster's images. Those that Shoal has built for the stack are built again. */
+  readonly stored?: readonly PushedImageJson[] | undefined
+  /** Called for each image that is not built, although its sources are there. */
+  readonly onUnbuilt?: (image: string) => void
 }
 
 /** A build, and the services that run its image. */
@@ -60,7 +66,9 @@ export async function withExistingImages(
     if (pullPolicyOf(service, options) === 'build') return undefined
     const isBuildable = hasSources(build)
     if (isBuildable && (!options.followsPullPolicy || needsBuild(candidate, model, builds, options))) return undefined
+    if (isBuildable && isOwnBuild(stack, candidate, options)) return undefined
     if (!(await exists(context, candidate, options))) return undefined
+    if (isBuildable) options.onUnbuilt?.(build.image)
     return isBuildable ? 'add --build to build it' : 'its sources are missing'
   }
   const reasons = new Map(
@@ -105,6 +113,27 @@ function needsBuild(
   return (
     references.some(name => imageKey(name) === imageKey(build.image)) ||
     [...users].some(([name, user]) => pulled?.isBuilt(name) === true || lacksHttpPort(user))
+  )
+}
+
+/**
+ * Whether the name stands for an earlier build of this stack, which nothing but another build can renew. A service that
+ * goes back to an earlier tag keeps that tag's image.
+ */
+function isOwnBuild(
+  stack: string,
+  { build, users }: Candidate,
+  { running, stored = [] }: ExistingImageOptions,
+): boolean {
+  const own = stored.filter(({ Stack }) => Stack === stack)
+  const deployed = running.filter(({ Spec }) => users.has(Spec?.Name ?? ''))
+  if (deployed.length === 0)
+    return own.some(
+      ({ Repository, Tag, Superseded }) => !Superseded && imageKey(`${Repository}:${Tag}`) === imageKey(build.image),
+    )
+  return deployed.some(
+    ({ Spec }) =>
+      Spec?.Labels?.[IMAGE_LABEL] === build.image && own.some(({ Digest }) => Digest === imageIn(Spec).digest),
   )
 }
 

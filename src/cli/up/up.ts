@@ -44,6 +44,7 @@ import { readOrigin, warnOfAnonymousVolumes, withPortConflictHint } from './chec
 import { COMPOSE_FLAGS, IGNORED_OUTPUT_FLAG, TIMEOUT_FLAG } from './compose-flags.ts'
 import { unsupportedWarnings } from './compose-settings.ts'
 import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
+import { readDeployedConstraints } from './deployed-constraints.ts'
 import { withExistingImages } from './existing-images.ts'
 import {
   awaitCertificates,
@@ -54,7 +55,8 @@ import {
   withHostNames,
   withoutRoutes,
 } from './ingress.ts'
-import { makeRequest, readDeployedConstraints } from './make-request.ts'
+import { findLeftOut, readStoredImages } from './left-out.ts'
+import { makeRequest } from './make-request.ts'
 import { lackOfAnswers, observedText, observeNow, observeOverHttps, reservations } from './observations.ts'
 import { PulledServices } from './pulled-services.ts'
 import { withPreStartReruns } from './rerun-pre-start.ts'
@@ -126,9 +128,12 @@ export const UP_FLAGS = {
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),
   'quiet-build': toggle('Do not show the progress of builds', { isHidden: true }),
   scale: texts("Number of replicas of a service, instead of the file's", { value: 'service=n' }),
-  send: texts('Send the changes of this mounted folder from now on, although its volume has no record of its files', {
-    value: 'folder',
-  }),
+  send: texts(
+    'Send the changes of this mounted folder, although they look like local data or its volume has no record',
+    {
+      value: 'folder',
+    },
+  ),
   'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
   wait: toggle('Wait until the services run, even with --detach, as Compose does'),
   'wait-timeout': count('Stop waiting after this many seconds; the deployment goes on', { value: 'seconds' }),
@@ -156,6 +161,9 @@ interface ClusterState extends StackState {
   readonly info: SystemInfo
 }
 
+/** What keeps an unchanged stack from being up to date, such as "the changes of shop_worker". */
+type LeftOut = { readonly leftOut?: readonly string[] }
+
 /** Extra inputs of `up` when a followed stack deploys a checked-out commit. */
 export interface Checkout {
   readonly commit: StackCommit
@@ -181,6 +189,8 @@ interface Deployment extends Awaited<ReturnType<typeof loadModel>> {
   readonly isWorkingCopy: boolean
   /** Only a working copy deploys what `compose pull` and `compose build` have found. */
   readonly pulled: PulledServices | undefined
+  /** The images that exist, and so are not built from their sources. */
+  readonly unbuilt: readonly string[]
 }
 
 export const UP = command({
@@ -255,8 +265,10 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   if (!isDryRun) pulled?.delete(outcome.services)
 
   if (flags.startsDependenciesOnly === true) return outcome
-  if (!isDryRun) await printOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
-  else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
+  if (!isDryRun) {
+    const leftOut = outcome.isIdle ? await findLeftOut(deployment, built, outcome) : []
+    await printOutcome(cluster, stack, { ...outcome, leftOut }, { ...start, ingress, info }, flags)
+  } else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
   else print(context, `No changes to the stack ${stack}`)
   return outcome
 }
@@ -279,14 +291,16 @@ async function loadDeployment(
   const isWorkingCopy = !isPreview && checkout === undefined
   if (isWorkingCopy && loaded.followWarning !== undefined) printError(context, loaded.followWarning)
   const pulled = isWorkingCopy ? new PulledServices(cluster) : undefined
-  const model = await chooseBuilds({ ...loaded, context, flags, pulled })
+  const unbuilt: string[] = []
+  const model = await chooseBuilds({ ...loaded, context, flags, pulled }, image => unbuilt.push(image))
   const selected = servicesToDeploy({ stack, model }, start.services, flags)
-  return { ...loaded, model, context, source, flags, checkout, selected, isPreview, isWorkingCopy, pulled }
+  return { ...loaded, model, context, source, flags, checkout, selected, isPreview, isWorkingCopy, pulled, unbuilt }
 }
 
 /** Returns the model without the builds that an existing image replaces. */
 async function chooseBuilds(
-  deployment: Pick<Deployment, 'context' | 'stack' | 'model' | 'start' | 'flags' | 'pulled'>,
+  deployment: Pick<Deployment, 'context' | 'stack' | 'model' | 'start' | 'flags' | 'pulled' | 'stored'>,
+  onUnbuilt: (image: string) => void,
 ): Promise<StackModel> {
   const { context, stack, model, start, flags, pulled } = deployment
   if (flags.build === true || !Object.values(model.services).some(({ build, image }) => build && image)) return model
@@ -298,6 +312,8 @@ async function chooseBuilds(
       withRegistryAuth: flags['with-registry-auth'],
       running: start.services,
       pulled,
+      ...(!flags['no-build'] && { stored: deployment.stored }),
+      onUnbuilt,
     }),
   )
 }
@@ -486,7 +502,7 @@ async function loadModel({ context, check }: Cluster, source: Source, flags: UpO
 async function readCluster(context: CliContext, stack: string, model: StackModel) {
   const api = context.api()
   const hasBuilds = Object.values(model.services).some(service => service.build !== undefined)
-  const [start, removed, ingress, info, followWarning, builders] = await Promise.all([
+  const [start, removed, ingress, info, followWarning, builders, stored] = await Promise.all([
     readState(context, stack),
     readRemovedServices(context, stack),
     readIngress(context),
@@ -494,14 +510,15 @@ async function readCluster(context: CliContext, stack: string, model: StackModel
     readFollowWarning(context, stack),
     // After an error, the build asks again and explains it.
     hasBuilds ? api.get('/swarm/builders').catch(() => undefined) : undefined,
+    readStoredImages(context),
   ])
-  return { start, removed, ingress, info, followWarning, builders }
+  return { start, removed, ingress, info, followWarning, builders, stored }
 }
 
 async function printOutcome(
   cluster: Cluster,
   stack: string,
-  outcome: Outcome,
+  outcome: Outcome & LeftOut,
   start: ClusterState,
   flags: UpFlags,
 ): Promise<void> {
@@ -581,7 +598,7 @@ function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): bool
  * @param servers names of the services that have an address, and so are not meant to exit
  */
 export function stateText(
-  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services' | 'unsent' | 'unplaced'>,
+  outcome: Pick<Outcome, 'paused' | 'isIdle' | 'services' | 'unsent' | 'unplaced'> & LeftOut,
   all: readonly Service[],
   {
     hasWaited,
@@ -611,7 +628,11 @@ export function stateText(
     .map(text => `its other service ${text}`)
   const doubts = [...unplaced, ...others, ...(isObserved === true ? lackOfAnswers(seen) : []), ...reservations(seen)]
   if (doubts.length > 0) return { text: `is deployed, but ${doubts.join(', and ')}` }
-  if (outcome.unsent?.length) return { text: `is up, without the changes of ${outcome.unsent.join(', ')}` }
+  const leftOut = [
+    ...(outcome.unsent?.length ? [`the changes of ${outcome.unsent.join(', ')}`] : []),
+    ...(outcome.leftOut ?? []),
+  ]
+  if (leftOut.length > 0) return { text: `is up, without ${leftOut.join(', and without ')}` }
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }
 

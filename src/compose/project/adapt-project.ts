@@ -2,16 +2,19 @@ import { existsSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Faults } from '../load/faults.ts'
+import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'
 import { withOverlays } from './adapt-networks.ts'
 import { keepsImageVolumes, withComposeDefaults, withAnonymousVolumesNamed } from './adapt-services.ts'
 import { checkConversion, checkPortability, type ClusterFacts } from './check-project.ts'
 import { clusterKey, withClusterNames } from './cluster-names.ts'
+import { findCommonReaders, withoutHostPaths } from './common-paths.ts'
 import { withContainersAsServices } from './container-names.ts'
 import { withBoundFolders, withDataVolumes, type DataFolder } from './data-folders.ts'
-import { withHostNodes, type HostNodes } from './host-data.ts'
+import { withConstraint, withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
+import { mapServices } from './map-services.ts'
 import { writtenSources } from './relative-mounts.ts'
 import { withGroups } from './service-groups.ts'
 import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
@@ -79,7 +82,7 @@ function applyComposeSemantics(
   shipper: MountShipper,
   faults: Faults,
 ): Pick<Project, 'model' | 'data' | 'keepsImageVolumes' | 'groups' | 'volumesFrom'> {
-  const { stack, root, hostNodes, localNode } = options
+  const { stack, root, localNode } = options
   const mayChange = (name: string): boolean => options.unchanged?.has(name) !== true
   const resolved = withContainersAsServices(loaded, faults)
   checkPortability(resolved, root, options, faults)
@@ -88,8 +91,7 @@ function applyComposeSemantics(
     localNode === undefined
       ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
       : { model: named, folders: [] }
-  const pinned = hostNodes === undefined ? withVolumes : withHostNodes(withVolumes, hostNodes, { faults, mayChange })
-  const { model: placed, lines: groups } = withGroups(withVolumes, pinned, options, faults)
+  const { model: placed, lines: groups } = place(withVolumes, options, faults, mayChange)
   const written = writtenSources(named, mount => isWritten(mount, options.copies))
   return {
     ...splitVolumesFrom(withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack)),
@@ -99,6 +101,28 @@ function applyComposeSemantics(
       mayChange(name) && keepsImageVolumes(service) ? clusterKey(stack, name) : [],
     ),
   }
+}
+
+/** Adds the constraints and labels that keep each service with what it needs of a machine. */
+function place(
+  model: StackModel,
+  options: ProjectOptions,
+  faults: Faults,
+  mayChange: (name: string) => boolean,
+): ReturnType<typeof withGroups> {
+  const { hostNodes } = options
+  if (hostNodes === undefined) return withGroups(model, model, options, faults)
+  const readers = findCommonReaders(model, hostNodes)
+  const tied = withoutHostPaths(model, readers)
+  const grouped = withGroups(tied, withHostNodes(tied, hostNodes, { faults, mayChange }), options, faults)
+  const placed = mapServices(grouped.model, (service, name) => {
+    const constraints = readers.get(name)?.map(node => `node.hostname!=${node}`)
+    return (
+      constraints?.reduce<ServiceModel>(withConstraint, { ...service, volumes: model.services[name]?.volumes }) ??
+      service
+    )
+  })
+  return { ...grouped, model: placed }
 }
 
 /**

@@ -2,6 +2,7 @@
  * Pins services with host paths or devices to the node that has them. Compose has only one host, but a cluster could
  * move them.
  */
+import type { HostPathStates } from '../../api/engine/host-paths.ts'
 import { isSystemPath, pinnedHosts } from '../../api/swarm/volume/data-mounts.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
@@ -20,6 +21,10 @@ export interface HostNodes {
   readonly readers?: ReadonlySet<string>
   /** By host path: the node on which any service of the stack writes it, or did before it was removed. */
   readonly paths?: ReadonlyMap<string, string>
+  /** By host name: what the nodes that have answered have at the paths that the project only reads. */
+  readonly found?: ReadonlyMap<string, HostPathStates>
+  /** The readers whose deployed version has no pin, each with the sorted host names that it excludes. */
+  readonly unpinned?: ReadonlyMap<string, readonly string[]>
   /** The services whose deployed version already has the managers keep others beside it. */
   readonly tied?: ReadonlySet<string>
   /** Whether the user has asked for new tasks of all services, which may then be on another node. */
@@ -80,7 +85,7 @@ export function withHostNodes(
 
 /**
  * The nodes that have a service's host paths, from the best evidence: where they are written, where the service reads
- * them, where the rest of its group has to stay, and where the stack writes other paths.
+ * them, where the rest of its group has to stay, where they have files, and where the stack writes other paths.
  */
 function nodesFor(model: StackModel, nodes: HostNodes, name: string, group: readonly string[]): readonly string[] {
   const pathsOf = (each: string) => hostPathsOf(model.services[each] ?? {})
@@ -98,6 +103,8 @@ function nodesFor(model: StackModel, nodes: HostNodes, name: string, group: read
   const stackWriters = Object.keys(model.services).filter(
     each => isUnconstrained(model.services[each] ?? {}) && pathsOf(each).some(({ isWritten }) => isWritten),
   )
+  const hasFiles = (node: string): boolean =>
+    pathsOf(name).every(({ path }) => nodes.found?.get(node)?.[path]?.HasFiles)
   const evidence = [
     ...[name, ...writers].filter(each => nodes.writers.has(each)).map(runningOf),
     ...writers.map(pinsOf),
@@ -107,13 +114,14 @@ function nodesFor(model: StackModel, nodes: HostNodes, name: string, group: read
     ...group.map(pinsOf),
     ...[name, ...group].map(filesOf),
     ...[name, ...group].filter(each => localVolumesOf(model, each).length > 0).map(runningOf),
+    [nodes.first, ...(nodes.found?.keys() ?? [])].filter(hasFiles).slice(0, 1),
     ...stackWriters.map(each => (nodes.running.get(each) ?? filesOf(each)).slice(0, 1)),
   ]
   return evidence.find(hosts => hosts.length > 0) ?? [nodes.first]
 }
 
 /** The services that write a host path, a part of it, or a folder above it. */
-function writersOf({ services }: StackModel, path: string): readonly string[] {
+export function writersOf({ services }: StackModel, path: string): readonly string[] {
   return Object.keys(services).filter(name =>
     hostPathsOf(services[name] ?? {}).some(other => other.isWritten && overlap(path, other.path)),
   )

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProjectFolder } from '../../../test/support/project-folder.ts'
+import type { HostPathStates } from '../../api/engine/host-paths.ts'
 import { loadStack } from '../load/load-stack.ts'
 import type { StackModel } from '../model.ts'
 import { adaptProject, type Project } from './adapt-project.ts'
@@ -80,6 +81,61 @@ test('deployed readers on different nodes stay there, with the steps that bring 
   assert.match(
     project.warnings.join('\n'),
     /but not a node.* `shoal volume move shop_aa --to h1`, then give two the constraint node.hostname==h1/,
+  )
+})
+
+const CERTS = mounting('/srv/certs:/certs:ro')
+/** What h1, h2 and h3 have at the path: a letter for its files, "0" for an empty folder, "-" for nothing, "?" unknown. */
+const having = (text: string): Deployed => ({
+  found: new Map(
+    [...text].flatMap((Digest, at) => {
+      const states: HostPathStates = Digest === '-' ? {} : { '/srv/certs': { HasFiles: Digest !== '0', Digest } }
+      return Digest === '?' ? [] : [[`h${at + 1}`, states] as const]
+    }),
+  ),
+})
+
+test('a reader may run on each node that has its path', async () => {
+  const pins = {
+    aaa: '- -',
+    abc: 'h1 -',
+    'aa-': 'node.hostname!=h3 node.hostname!=h3',
+    '0aa': 'node.hostname!=h1 node.hostname!=h1',
+    'aa?': '- -',
+    a00: 'h1 h1',
+    '-a-': 'h2 h2',
+    'a??': 'h1 h1',
+    '000': 'h1 -',
+    '---': 'h1 h1',
+  }
+  for (const [text, expected] of Object.entries(pins)) {
+    const project = await adapt({ one: CERTS, many: { ...CERTS, scale: 3 } }, having(text))
+    assert.equal(pinsOf(project), expected, text)
+    assert.equal(project.model.services['many']?.volumes?.[0]?.source, '/srv/certs')
+  }
+})
+
+test('a path that the project writes keeps its readers beside the writer', async () => {
+  const services = { certbot: mounting('/srv/certs:/out'), web: { ...CERTS, scale: 3 } }
+  assert.equal(pinsOf(await adapt(services, having('aaa'))), 'h1 h1')
+  assert.equal(pinsOf(await adapt({ web: CERTS }, { ...having('aaa'), paths: new Map([['/srv/certs', 'h2']]) })), 'h2')
+})
+
+test('a deployed reader keeps its nodes, also while some do not answer', async () => {
+  const pinsAfter = async (text: string, ...excluded: readonly string[]): Promise<string> => {
+    const deployed = { running: { web: 'h2' }, readers: new Set(['web']), unpinned: new Map([['web', excluded]]) }
+    return pinsOf(await adapt({ web: CERTS }, { ...deployed, ...having(text) }))
+  }
+  assert.deepEqual([await pinsAfter('abc'), await pinsAfter('???'), await pinsAfter('?a?')], ['-', '-', '-'])
+  for (const text of ['aab', 'aa?', '???']) assert.equal(await pinsAfter(text, 'h3'), 'node.hostname!=h3', text)
+  assert.deepEqual([await pinsAfter('aaa', 'h3'), await pinsAfter('0a0')], ['-', 'h2'])
+})
+
+test('no node is excluded that the rest of a group may need', async () => {
+  const services = { web: mounting('/srv/certs:/certs:ro', 'aa:/a'), db: mounting('aa:/a') }
+  assert.deepEqual(
+    [pinsOf(await adapt(services, having('aa-'))), pinsOf(await adapt(services, having('aaa')))],
+    ['h1 -', '- -'],
   )
 })
 

@@ -47,9 +47,17 @@ async function watch(words: string, together: number, status = 0) {
 }
 
 test('an unchanged up reads the cluster at once, and builds equal services once', async () => {
-  const { output, sent, later } = await watch('up', 8)
+  const { output, sent, later } = await watch('up', 9)
   assert.match(output, /is up to date/)
-  const expected = ['/grpc', '/session', '/shoal/stacks/shop/plan', '/swarm/builds', '/swarm/builds']
+  // Only an image without a digest, as that of db, costs the list of containers.
+  const expected = [
+    '/containers/json',
+    '/grpc',
+    '/session',
+    '/shoal/stacks/shop/plan',
+    '/swarm/builds',
+    '/swarm/builds',
+  ]
   assert.deepEqual(
     later.filter(path => path !== '/services' && path !== '/tasks'),
     expected,

@@ -1,4 +1,5 @@
 import type { FeatureApi, FeatureDeps } from '../../../daemon/feature.ts'
+import { hostPathsRoute } from '../node/host-path-routes.ts'
 import { volumeFileRoutes } from '../node/volume-file-routes.ts'
 import { createBackupBackend, volumeBackupRoutes } from './backup-routes.ts'
 import { createStickyVolumesBackend, stickyVolumeRoutes } from './sticky-volume-routes.ts'
@@ -10,6 +11,7 @@ export function volumesApi(deps: FeatureDeps): FeatureApi {
     routes: [
       ...stickyVolumeRoutes(sticky),
       ...volumeFileRoutes(deps, sticky),
+      hostPathsRoute(deps),
       ...volumeBackupRoutes(createBackupBackend(deps.swarm)),
     ],
   }

@@ -1,6 +1,6 @@
 /**
  * Routes that access a volume's files: on the manager, and on the node to which the manager forwards the request. Every
- * daemon loads this file, so it must not import the rest of this folder, which only cluster nodes need.
+ * daemon loads this file, so it imports only routes: the rest of this folder is for cluster nodes.
  */
 import { versionNeeded, type Ability } from '../../../api/swarm/capability.ts'
 import { checkInScope, outOfScope } from '../../../api/swarm/stack-scope.ts'
@@ -19,9 +19,12 @@ import { empty, json, type Reply } from '../../../http/server/reply.ts'
 import { route, type Route } from '../../../http/server/route.ts'
 import type { StickyVolumesBackend } from '../api/sticky-volume-routes.ts'
 import type { FolderHost } from './folders/while-frozen.ts'
+import { nodeHostPathsRoute } from './host-path-routes.ts'
 
-/** Copies files into and out of this node's volumes. */
-export const VOLUMES_NODE: NodeFeature = { routes: ({ folderHost }, guard) => nodeVolumeFileRoutes(folderHost, guard) }
+/** Copies files into and out of this node's volumes, and looks at its host paths. */
+export const VOLUMES_NODE: NodeFeature = {
+  routes: ({ folderHost }, guard) => [...nodeVolumeFileRoutes(folderHost, guard), nodeHostPathsRoute(guard)],
+}
 
 type FileRouteDeps = Pick<FeatureDeps, 'control' | 'taskAccess' | 'folderHost'>
 
