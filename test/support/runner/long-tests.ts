@@ -153,7 +153,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: `src/compose src/cli/up src/cli/stack src/cli/commands/compose src/daemon/stack-files
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
-      changed-secrets:70 published-images:50 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
+      changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
       sidecars:90 service-groups:70 secret-variables:110
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-as-compose:240 up-faults:330`,
@@ -236,7 +236,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
       running-update:120 cluster-backups:70
-      services-with-data:60 busy-hosts:600`,
+      compose-projects:240 services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
