@@ -65,6 +65,7 @@ if [ -e "$LAB_DIR/dashboard" ] && on 1 version &>/dev/null; then
 fi
 # Whatever an interrupted run left.
 "$lab" down
+[ ! -e "$LAB_DIR/demo" ] || { echo "$LAB_DIR/demo exists: move it away, or choose another LAB_DIR." >&2; exit 1; }
 [ "${DEMO_EXEC:-}" ] ||
   trap '[ $? = 0 ] || echo "The demo failed to start. To remove its hosts, run: $in_lab${stop:-npm run stop}" >&2' EXIT
 began=$(date +%s%N)

@@ -52,6 +52,8 @@ make_host() {
 up() {
   local n=$1 i
   mkdir -p "$LAB_DIR"
+  # Marks a folder that has nothing but the lab, so that down may remove it whole.
+  [ -n "$(ls -A "$LAB_DIR")" ] || touch "$LAB_DIR/.lab"
   # Builds mount overlays, whose upper folders cannot be on another overlay, such as a container's root.
   [ "$(stat -f -c %T "$LAB_DIR")" != overlayfs ] || mount -t tmpfs -o mode=755 "$LAB-lab" "$LAB_DIR"
   ip netns add "$lan"
@@ -243,7 +245,11 @@ down() {
   done
   remove_cgroups "$LAB-lab"
   [ "$(findmnt -no SOURCE --mountpoint "$LAB_DIR")" != "$LAB-lab" ] || umount --lazy "$LAB_DIR"
-  rm -rf "$LAB_DIR"
+  if [ "$LAB_DIR" = "/var/lib/$LAB-lab" ] || [ -e "$LAB_DIR/.lab" ]; then rm -rf "$LAB_DIR"; return; fi
+  # Any other folder is the user's, and loses only what a lab has put there.
+  for dir in "$LAB_DIR"/h[0-9]*; do [ ! -e "$dir/host.log" ] || rm -rf "$dir"; done
+  [ ! -p "$LAB_DIR/dashboard/input" ] || rm -rf "$LAB_DIR/dashboard"
+  [ ! -d "$LAB_DIR" ] || rmdir "$LAB_DIR" 2>/dev/null || echo "$LAB_DIR stays, because it has other files." >&2
 }
 
 command=${1:?up|start|stop|kill|reboot|slow|small|exec|client|cut|mend|dashboard|down}; shift

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -34,4 +34,20 @@ test('a lab that goes down also ends processes that are started meanwhile', { sk
     assert.equal(started.status, 0, started.stderr)
   }
   assert.equal((await run('pgrep', ['-f', `^${name}-child`])).stdout, '')
+})
+
+test("a lab in a folder of the user's removes only its own files", { skip }, async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-shared-'))
+  t.after(() => rmSync(folder, { recursive: true, force: true }))
+  const env = { LAB: `shoalshared${process.pid}`, LAB_DIR: folder }
+  const upAndDown = async (): Promise<void> => {
+    for (const command of [['down'], ['up', '1'], ['down']])
+      assert.equal((await run('bash', ['deploy/lab/lab.sh', ...command], { env })).status, 0)
+  }
+  for (const name of ['dashboard', 'h2o', 'photos']) mkdirSync(join(folder, name))
+  await upAndDown()
+  assert.deepEqual(readdirSync(folder).sort(), ['dashboard', 'h2o', 'photos'])
+  rmSync(folder, { recursive: true })
+  await upAndDown()
+  assert.equal(existsSync(folder), false)
 })

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -76,6 +76,7 @@ test('the demo is not called gone while one of its cgroups is left', async () =>
   const cgroup = 'root=/sys/fs/cgroup; [ ! -d $root/pids ] || root=$root/pids; mkdir -p $root/shoalstop-lab'
   const stuck = await stop(`${cgroup}; PATH=${folder}:$PATH`)
   assert.match((await stop('true')).stdout, /^The cluster is gone/)
+  rmSync(folder, { recursive: true })
   assert.deepEqual([stuck.status, stuck.stdout], [1, ''])
   assert.match(stuck.stderr, /cgroups are left[^]*shoalstop-lab/)
 })
