@@ -6,17 +6,19 @@ import { familyOf } from '../../base/ip-address.ts'
 import { CLUSTER_NAME_LABEL, isNodeReady, NODE_LIMIT_MS, readMembership } from '../cluster.ts'
 import { machineProblem, waitFor, type MachineDeps } from '../machine-deps.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
+import { withArguments } from '../ssh/with-arguments.ts'
 import { withPort } from './cluster-address.ts'
 import type { ClusterPorts } from './open-ports.ts'
 
 /** The default number of managers: three tolerate the loss of one. */
 const MANAGERS = 3
+const RESTART = 'Run "systemctl restart shoal" there, and try again'
 
 export type Role = 'manager' | 'worker'
 
 /**
  * Waits for a pending join to finish, and returns the host's membership; undefined if it is in no cluster.
- * @throws ShoalError `machine-problems` if the node is locked or in an error state
+ * @throws ShoalError `machine-problems` if the node is locked, is in an error state, or has not loaded its cluster
  */
 export async function settledMembership(host: SshHost, deps: MachineDeps): Promise<SwarmInfo | undefined> {
   const what = `${host.hostname} to reach its cluster ("shoal swarm leave --force" there gives it up)`
@@ -26,11 +28,13 @@ export async function settledMembership(host: SshHost, deps: MachineDeps): Promi
   })
   if (info.LocalNodeState === 'locked')
     throw machineProblem(`${host.hostname}: its manager is locked. Run "shoal swarm unlock" there`)
-  if (info.LocalNodeState === 'error')
-    throw machineProblem(
-      `${host.hostname}: ${info.Error ?? ''}. To join it anew, run "shoal swarm leave --force" there`,
-    )
-  return info.LocalNodeState === 'active' ? info : undefined
+  if (info.LocalNodeState === 'error') throw machineProblem(`${host.hostname}: ${info.Error ?? ''}. ${RESTART}`)
+  if (info.LocalNodeState === 'active') return info
+  // Daemons before 0.6.0 overlook a cluster on a disk that was mounted late, and their init or join destroys it.
+  const { DockerRootDir: dataRoot = '' } = await host.api().get('/info')
+  if ((await host.run(withArguments('[ ! -e "$1/swarm/state.json" ] || echo found', dataRoot))) !== '')
+    throw machineProblem(`${host.hostname}: ${dataRoot} has a cluster that its daemon has not loaded. ${RESTART}`)
+  return undefined
 }
 
 /** Hosts without a role become managers until the cluster has three. */
