@@ -500,6 +500,7 @@ export type ErrorCode =
   | 'swarm-inactive'
   | 'swarm-locked'
   | 'swarm-member'
+  | 'swarm-not-loaded'
   | 'swarm-not-member'
   | 'swarm-pending'
   | 'swarm-starting'

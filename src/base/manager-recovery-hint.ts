@@ -5,3 +5,8 @@ export const MANAGER_RECOVERY_HINT =
   ('run "docker swarm leave --force" here, "docker node demote" and "docker node rm --force" for this node on ' +
     "another manager, then join again here with a manager's token. ") +
   'If it is the only manager: restore the folder from a backup'
+
+/** Recovery steps for a node whose membership or certificates are damaged, to end an error message with. */
+export const MEMBER_RECOVERY_HINT =
+  'restore the folder from a backup. Only if the cluster has a manager on another host, you can instead run ' +
+  '"docker swarm leave --force" here and join again'

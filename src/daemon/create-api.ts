@@ -159,7 +159,7 @@ function clusterBackends(
       info: () => ({
         hostname: hostname(),
         version: VERSION,
-        role: swarm.state?.role ?? 'none',
+        role: swarm.role ?? 'none',
         managers: swarm.state?.managers.map(({ addr }) => addr) ?? [],
       }),
       manager: () => swarm.manager(),

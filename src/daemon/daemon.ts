@@ -89,6 +89,7 @@ export class Daemon implements AsyncDisposable {
     await swarm.restore()
     for (const feature of NODE_FEATURES)
       this.#own(new TaskGroup(logger)).run('run a feature', async signal => feature.withDaemon?.(deps, signal))
+    work.run('expire the states of left clusters', signal => swarm.expireLeftClusters(signal))
     member.backups.start()
     member.moves.start()
     // Only now does it know whether there is a cluster to ask.

@@ -1,5 +1,6 @@
 import type { StickyVolumeJson } from '../api/engine/sticky-volume-json.ts'
 import type { Node } from '../api/engine/swarm-json.ts'
+import { WARNING_HEADER } from '../api/engine/warning-header.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { withUnfinishedNote } from '../base/unfinished.ts'
 import type { ApiClient } from '../client/api-client.ts'
@@ -233,8 +234,10 @@ async function leave(machine: KnownMachine, deps: MachineDeps): Promise<'left'> 
   await using host = await SshHost.open(loginOf(machine), deps)
   const { NodeID: currentNodeId = '', LocalNodeState } = await readMembership(host)
   // The host may have left in an interrupted run, or joined another cluster since.
-  if (LocalNodeState !== 'inactive' && [machine.NodeID, ''].includes(currentNodeId))
-    await host.api().post('/swarm/leave', undefined, { force: true })
+  if (LocalNodeState === 'inactive' || ![machine.NodeID, ''].includes(currentNodeId)) return 'left'
+  const response = await host.api().stream('POST', '/swarm/leave', { query: { force: true } })
+  const warning = response.resume().headers[WARNING_HEADER]
+  if (typeof warning === 'string') deps.report(machine.Name, 'remove', warning)
   return 'left'
 }
 

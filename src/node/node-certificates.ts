@@ -2,6 +2,7 @@ import type { TlsInfo } from '../api/generated/objects.ts'
 import { Backoff } from '../base/async/backoff.ts'
 import type { Clock } from '../base/clock.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
+import { MEMBER_RECOVERY_HINT } from '../base/manager-recovery-hint.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import type { RpcClient, RpcDialer } from '../base/rpc.ts'
@@ -274,7 +275,7 @@ export function completeCredentials(stored: StoredCertificates | undefined, fold
     throw new ShoalError(
       'failed-precondition',
       'certificates-missing',
-      `there is no certificate in ${folder}; leave the cluster with 'docker swarm leave --force' and join it again`,
+      `there is no certificate in ${folder}; ${MEMBER_RECOVERY_HINT}`,
     )
   }
   return { rootCertPem: stored.rootCertPem, certPem: stored.certPem, keyPem: stored.keyPem }

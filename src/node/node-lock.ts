@@ -48,6 +48,13 @@ export class NodeLock {
     this.ring.use({ keys: (stored?.keys ?? []).map(decoded), isSealing: false })
   }
 
+  /** Drops the keys from memory, and leaves the file alone. */
+  clear(): void {
+    this.#unlockKey = ''
+    this.#isLocked = false
+    this.ring.use({ keys: [], isSealing: false })
+  }
+
   /** True when the node's secrets need unlock() first. */
   get isLocked(): boolean {
     return this.#isLocked
@@ -85,7 +92,7 @@ export class NodeLock {
 
   /** Initializes the lock of a node without secrets, and removes that of an unfinished join. */
   begin(unlockKey: string): void {
-    this.ring.use({ keys: [], isSealing: false })
+    this.clear()
     this.change(unlockKey)
     this.settle()
   }

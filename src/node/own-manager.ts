@@ -116,15 +116,18 @@ export class OwnManagers {
   }
 }
 
-/** Removes this manager from the Raft group, if possible. */
-export async function leaveRaft({ client }: ManagerProcess, nodeId: string, logger: Logger): Promise<void> {
+/** Removes this manager from the Raft group, if possible. @returns whether other managers go on without it */
+export async function leaveRaft({ client }: ManagerProcess, nodeId: string, logger: Logger): Promise<boolean> {
   try {
     // The last member needs no removal: the cluster ends with it.
     const { members } = await client.unary(RAFT_MEMBERSHIP_RPC.members, {}, { timeoutMs: LEAVE_TIMEOUT_MS })
-    if (members.length > 1) await client.unary(RAFT_MEMBERSHIP_RPC.leave, { nodeId }, { timeoutMs: LEAVE_TIMEOUT_MS })
+    if (members.length <= 1) return false
+    await client.unary(RAFT_MEMBERSHIP_RPC.leave, { nodeId }, { timeoutMs: LEAVE_TIMEOUT_MS })
+    return true
   } catch (err) {
     logger.warn('cannot inform the other managers that this one leaves; remove it there with docker node rm --force', {
       err,
     })
+    return false
   }
 }

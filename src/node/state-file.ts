@@ -28,8 +28,8 @@ export class StateFile<T> {
       throw new ShoalError(
         'internal',
         'state-file-damaged',
-        `${this.path} cannot be read (${messageOf(cause)}); restore it from a backup, or remove it to give up ` +
-          `what it says (swarm/state.json: this host's place in its cluster)`,
+        `${this.path} cannot be read (${messageOf(cause)}); restore it from a backup, or move it away to give up ` +
+          'what it says',
         { cause },
       )
     }

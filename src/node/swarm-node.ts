@@ -1,8 +1,10 @@
 import type { ContactAnswer, ManagerStatusResponse, ObjectCount } from '../api/generated/control.ts'
+import type { NodeRole } from '../api/generated/specs.ts'
 import type { StateSummary } from '../api/swarm/state-summary.ts'
 import { ShoalError, messageOf } from '../base/errors.ts'
+import { MEMBER_RECOVERY_HINT } from '../base/manager-recovery-hint.ts'
 import type { RpcClient } from '../base/rpc.ts'
-import { swarmStateError } from '../api/swarm/swarm-state-error.ts'
+import { notLoadedError, swarmStateError } from '../api/swarm/swarm-state-error.ts'
 import { createInsecureDialer } from '../platform/rpc/grpc-dialer.ts'
 import { portOf } from './address-parts.ts'
 import { followAddress, withAnnounced } from './follow-address.ts'
@@ -10,14 +12,16 @@ import type { InitRequest } from './found-cluster.ts'
 import { resolveAddress, resolveRemote } from './host-address.ts'
 import type { JoinRequest } from './join-cluster.ts'
 import { leaveRefusal } from './leave-refusal.ts'
+import { endManager } from './manager-process.ts'
 import { Founding } from './membership/founding.ts'
 import { Joining } from './membership/joining.ts'
-import { OwnMembership } from './membership/own-membership.ts'
+import { OwnMembership, type Membership, type UnloadedCluster } from './membership/own-membership.ts'
 import { RoleChanges } from './membership/role-changes.ts'
 import { AddressChanges } from './membership/address-changes.ts'
 import { completeCredentials } from './node-certificates.ts'
 import { leaveRaft } from './own-manager.ts'
 import type { RestoreRequest } from './recovery/restore-request.ts'
+import { isRetired, removeRetiredState } from './retired-state.ts'
 import type { SwarmNodeParts } from './swarm-node-parts.ts'
 import { isSwarmState, type SwarmState } from './swarm-state.ts'
 
@@ -62,17 +66,25 @@ export class SwarmNode implements AsyncDisposable {
   get state(): SwarmState | undefined {
     return this.#own.current?.state
   }
+  get unloaded(): UnloadedCluster | undefined {
+    return this.#own.unloaded
+  }
+  /** This host's role, also while it is locked or its cluster is not loaded; undefined outside a cluster. */
+  get role(): NodeRole | undefined {
+    return (this.state ?? this.#own.locked ?? this.unloaded)?.role
+  }
   get localState(): MembershipState {
     if (this.#own.current !== undefined) return 'active'
     if (this.#own.locked !== undefined) return 'locked'
     if (this.#own.isChanging) return this.#joining.search?.hasFailed === true ? 'error' : 'pending'
-    return this.#own.failure === '' ? 'inactive' : 'error'
+    return this.error === '' ? 'inactive' : 'error'
   }
   get error(): string {
     if (this.#own.locked !== undefined) return swarmStateError('locked').message
     const { failure, current } = this.#own
     return (
       failure ||
+      this.unloaded?.reason ||
       this.#joining.search?.problem ||
       current?.manager?.process.failure ||
       current?.certificates.problem ||
@@ -101,7 +113,7 @@ export class SwarmNode implements AsyncDisposable {
   /** A connection to this host's manager. @throws ShoalError `swarm-…` (unavailable) with Docker's messages */
   manager(): RpcClient {
     const membership = this.#own.current
-    if (membership === undefined) throw swarmStateError(this.#own.locked === undefined ? 'inactive' : 'locked')
+    if (membership === undefined) throw this.#noMembershipError('inactive')
     if (membership.manager === undefined) throw swarmStateError('worker')
     return membership.manager.process.client
   }
@@ -130,16 +142,15 @@ export class SwarmNode implements AsyncDisposable {
    * Restores the membership after a restart. A damaged state is reported in `localState`, and does not stop the engine.
    */
   async restore(): Promise<void> {
-    const { stateFile, lock, managers } = this.#own
+    const { disk, lock, managers } = this.#own
     try {
-      const state = stateFile.read()
-      if (state === undefined) return
+      if (!disk.hasCluster) return
+      const state = disk.stateFile.read()
       if (!isSwarmState(state))
         throw new ShoalError(
           'internal',
           'state-file-damaged',
-          `${stateFile.path} does not tell which cluster this host belongs to; restore it from a backup, or ` +
-            `leave the cluster with 'docker swarm leave --force' and join it again`,
+          `${disk.stateFile.path} does not tell which cluster this host belongs to; ${MEMBER_RECOVERY_HINT}`,
         )
       if (state.isFounding === true) return await this.#founding.undo(state)
       lock.load()
@@ -167,7 +178,7 @@ export class SwarmNode implements AsyncDisposable {
     await own.change(
       async () => {
         const state = own.locked
-        if (state === undefined) throw swarmStateError('inactive')
+        if (state === undefined) throw this.#noMembershipError('inactive')
         own.lock.unlock(unlockKey)
         await this.#resume(state)
         own.locked = undefined
@@ -183,6 +194,7 @@ export class SwarmNode implements AsyncDisposable {
    * @returns the node id
    */
   async init(request: InitRequest): Promise<string> {
+    if (this.unloaded !== undefined) throw this.#noMembershipError('inactive')
     if (request.forceNewCluster && this.localState !== 'inactive') return this.#founding.forceNew(request)
     if (this.#joining.search !== undefined) throw swarmStateError('member')
     return this.#founding.init(this.#advertised(request))
@@ -223,7 +235,7 @@ export class SwarmNode implements AsyncDisposable {
    */
   async announce({ advertiseAddress, remoteAddresses }: AnnounceRequest): Promise<readonly ContactAnswer[]> {
     const state = this.state
-    if (state === undefined) throw swarmStateError(this.#own.locked === undefined ? 'not-member' : 'locked')
+    if (state === undefined) throw this.#noMembershipError('not-member')
     const addresses = await Promise.all(remoteAddresses.map(resolveRemote))
     if (advertiseAddress !== '') {
       await this.moveTo(withAnnounced(state, resolveAddress(advertiseAddress, portOf(state.advertiseAddress))))
@@ -232,31 +244,34 @@ export class SwarmNode implements AsyncDisposable {
     return this.meetManagers(addresses)
   }
 
-  /** Leaves the cluster: stops all tasks on this host, and deletes its membership. */
-  async leave(options: { readonly force: boolean }): Promise<void> {
+  /**
+   * Leaves the cluster: stops all tasks on this host, and gives up its membership.
+   * @returns where the cluster's state was set aside, if no other manager is known to have it
+   */
+  async leave(options: { readonly force: boolean }): Promise<string | undefined> {
     const own = this.#own
     const isSeeking = this.#joining.search !== undefined
     if (isSeeking) await this.#joining[Symbol.asyncDispose]()
     const membership = own.current
     if (membership === undefined) {
-      if (isSeeking) return own.forget()
       if (own.locked !== undefined) return this.#leaveLocked(own.locked, options)
-      if (own.failure === '') throw swarmStateError('not-member')
-      return own.forget()
+      const { unloaded } = own
+      if (!isSeeking && unloaded !== undefined) return this.#leaveUnloaded(unloaded, options)
+      if (!isSeeking && own.failure === '') throw swarmStateError('not-member')
+      // A join that has not succeeded has stored nothing.
+      own.failure = ''
+      return undefined
     }
     // A pending demotion may wait for managers that no longer exist.
-    await this.#roles.holdWhile(async () => {
+    return this.#roles.holdWhile(async () => {
       if (membership.manager !== undefined && !options.force) throw await leaveRefusal(membership.manager.process)
-      await own.change(
-        async () => {
-          if (membership.manager !== undefined)
-            await leaveRaft(membership.manager.process, membership.state.nodeId, this.#parts.logger)
-          await membership.agent.removeTasks()
-          await own.end()
-        },
-        { inside: true },
-      )
+      return own.change(async () => this.#leaveRunning(membership), { inside: true })
     })
+  }
+
+  /** Deletes the states that leave() has set aside when their time is up. Runs until `signal` aborts. */
+  async expireLeftClusters(signal: AbortSignal): Promise<void> {
+    await this.#own.leftClusters.expire(signal)
   }
 
   /** Resolves when outside load balancers have had time to stop using this node. */
@@ -292,6 +307,12 @@ export class SwarmNode implements AsyncDisposable {
     return { ...request, advertiseAddress: request.advertiseAddress || (this.#parts.defaultAdvertiseAddress ?? '') }
   }
 
+  #noMembershipError(otherwise: 'inactive' | 'not-member'): ShoalError {
+    const { unloaded, locked } = this.#own
+    if (unloaded !== undefined) return notLoadedError(unloaded.reason)
+    return swarmStateError(locked === undefined ? otherwise : 'locked')
+  }
+
   async #resume(before: SwarmState): Promise<void> {
     const { managers, certificateFiles, certificateFolder } = this.#own
     const state = followAddress(before)
@@ -325,17 +346,52 @@ export class SwarmNode implements AsyncDisposable {
     }
   }
 
+  async #leaveRunning({ state, manager, agent }: Membership): Promise<string | undefined> {
+    const own = this.#own
+    // A manager that learns of its removal retires its state and exits, often before it has answered.
+    const hasSuccessors =
+      manager !== undefined &&
+      ((await leaveRaft(manager.process, state.nodeId, this.#parts.logger)) || isRetired(own.managerFolder))
+    await agent.removeTasks()
+    await own.stop()
+    // The folder is on a disk that was mounted meanwhile, and has another cluster than the one that was left.
+    if (own.disk.isOfOtherNode(state.nodeId)) return undefined
+    // The cluster goes on, so its secrets and keys must not stay on this host.
+    if (hasSuccessors) removeRetiredState(own.managerFolder, { always: true })
+    return own.forget()
+  }
+
+  async #leaveUnloaded(
+    { role, reason }: UnloadedCluster,
+    { force }: { readonly force: boolean },
+  ): Promise<string | undefined> {
+    if (role === 'manager' && !force)
+      throw new ShoalError(
+        'unavailable',
+        'manager-leave-refused',
+        `${notLoadedError(reason).message} This node may be its only manager. Use \`--force\` to leave all the same.`,
+      )
+    return this.#own.change(
+      async () => {
+        // A manager may have outlived the last daemon.
+        await endManager(this.#parts.execFolder, this.#parts.clock)
+        return this.#own.forget()
+      },
+      { inside: true },
+    )
+  }
+
   /**
    * Removes the containers that the agent has recorded. The other managers cannot be informed without the certificate.
    */
-  async #leaveLocked(state: SwarmState, { force }: { readonly force: boolean }): Promise<void> {
+  async #leaveLocked(state: SwarmState, { force }: { readonly force: boolean }): Promise<string | undefined> {
     if (!force)
       throw new ShoalError(
         'unavailable',
         'locked-leave-refused',
         'Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.',
       )
-    await this.#own.change(
+    return this.#own.change(
       async () => {
         const agent = await this.#parts.createAgent({
           state: { ...state, managers: [] },
@@ -354,7 +410,7 @@ export class SwarmNode implements AsyncDisposable {
           await agent[Symbol.asyncDispose]()
         }
         this.#own.locked = undefined
-        this.#own.forget()
+        return this.#own.forget()
       },
       { inside: true },
     )

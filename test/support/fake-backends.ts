@@ -77,6 +77,7 @@ export function fakeBackends(): FakeBackends {
       join: async () => {},
       leave: async () => {
         control.isManager = false
+        return undefined
       },
       unlock: async () => {},
       tlsInfo: () => ({

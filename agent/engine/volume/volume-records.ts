@@ -158,7 +158,7 @@ export class VolumeRecords {
           throw new ShoalError(
             'internal',
             'record-damaged',
-            `${this.#path(name)} is missing beside a folder that holds data; restore it, or remove ${folder}`,
+            `${this.#path(name)} is missing beside a folder that holds data; restore it, or move ${folder} away`,
             { cause },
           )
         if (cause.code !== 'ENOENT') throw cause

@@ -34,6 +34,18 @@ export function swarmStateError(hindrance: SwarmStateProblem, reason = ''): Shoa
   )
 }
 
+/** The remedy for a cluster that is on a node's disk but not loaded. It changes nothing that is stored. */
+export const RESTART_TO_LOAD = 'To load it, restart the daemon: "systemctl restart shoal".'
+
+/** The error of swarm requests on such a node. Unlike `inactive`, it must not suggest an init or a join. */
+export function notLoadedError(reason: string): ShoalError {
+  return new ShoalError(
+    'unavailable',
+    'swarm-not-loaded',
+    `This node has a cluster on its disk that is not loaded: ${reason}. ${RESTART_TO_LOAD}`,
+  )
+}
+
 /** True for errors of this node, false for those of a manager's control service. */
 export function isSwarmStateError(error: ShoalError): boolean {
   return error.code.startsWith(CODE_PREFIX)

@@ -29,7 +29,8 @@ export function createLiveBackend({ info, manager, agent, clock }: LiveBackendDe
     if (found === undefined) throw swarmStateError('inactive')
     return found
   }
-  const isWorker = (): boolean => info().role === 'worker'
+  // A worker whose cluster is not loaded has no agent, and manager() throws the reason.
+  const isWorker = (): boolean => info().role === 'worker' && agent() !== undefined
   return {
     info,
     followRows: signal => (isWorker() ? agentRows(ownAgent, clock, signal) : managerRows(manager(), signal)),

@@ -54,7 +54,7 @@ async function read(deps: Deps, signal: AbortSignal): Promise<TroublesJson> {
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error
     return hostTroubles(deps, {
       reason: swarm.error || `its manager has no answer: ${messageOf(error)}`,
-      isLocked: false,
+      kind: 'unreachable',
     })
   }
 }
@@ -65,10 +65,11 @@ function isDemoted({ swarm }: Deps, error: unknown): boolean {
 }
 
 function disconnectionOf({ swarm, agent }: Deps): HostState['disconnection'] {
-  const { localState, error } = swarm
+  const { localState, error, unloaded } = swarm
+  if (unloaded !== undefined) return { reason: unloaded.reason, kind: 'not-loaded' }
   if (localState === 'inactive' || agent()?.state.isConnected === true) return undefined
-  if (localState === 'locked') return { reason: 'its keys are sealed by autolock', isLocked: true }
-  return { reason: error || agent()?.state.error || 'no manager has answered yet', isLocked: false }
+  if (localState === 'locked') return { reason: 'its keys are sealed by autolock', kind: 'locked' }
+  return { reason: error || agent()?.state.error || 'no manager has answered yet', kind: 'unreachable' }
 }
 
 async function hostTroubles(deps: Deps, disconnection: HostState['disconnection']): Promise<TroublesJson> {
@@ -80,7 +81,8 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
     ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, hidden, disconnection }, clock.nowMs()),
     ...(await restartLoops(engine.containers, clock.nowMs())),
   ]
-  const isManager = swarm.ownManager !== undefined || swarm.localState === 'locked'
+  const isManager =
+    swarm.ownManager !== undefined || swarm.localState === 'locked' || swarm.unloaded?.role === 'manager'
   const Role = isManager ? 'manager' : swarm.localState === 'inactive' ? 'standalone' : 'worker'
   return { Role, Troubles: found.map(troubleToJson), Omitted: 0 }
 }

@@ -2,6 +2,7 @@
 import type { Engine } from '../../../agent/engine/engine.ts'
 import type { PortConflict } from '../../api/engine/port-check.ts'
 import type { DiskState } from '../../api/swarm/node-disk.ts'
+import { RESTART_TO_LOAD } from '../../api/swarm/swarm-state-error.ts'
 import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
@@ -12,13 +13,23 @@ const SHORT_RUN_MS = 10_000
 /** The engine's backoff before the third restart in a row. A pause this long between runs indicates a crash loop. */
 const THIRD_DELAY_MS = 400
 
+const DISCONNECTIONS = {
+  unreachable: {
+    state: 'is not connected to its cluster',
+    remedy:
+      'Run "shoal status" on a manager, check that this host reaches its port 2377, and see "journalctl -u shoal".',
+  },
+  locked: { state: 'is locked', remedy: 'Run "shoal swarm unlock" here.' },
+  'not-loaded': { state: 'has not loaded the cluster on its disk', remedy: RESTART_TO_LOAD },
+}
+
 export interface HostState {
   readonly node: TroubleSubject
   readonly disk: DiskState | undefined
   readonly ingressProblem: string | undefined
   readonly hidden?: readonly PortConflict[] | undefined
   /** Why the host is disconnected from its cluster. Undefined if it is connected, or is not in a cluster. */
-  readonly disconnection: { readonly reason: string; readonly isLocked: boolean } | undefined
+  readonly disconnection: { readonly reason: string; readonly kind: keyof typeof DISCONNECTIONS } | undefined
 }
 
 /** This host's troubles. Their start time is not recorded anywhere, so they are dated `nowMs`. */
@@ -34,20 +45,15 @@ export function ownTroubles(
   ].map(draft => newTrouble(draft, nowMs))
 }
 
-function disconnected(
-  node: TroubleSubject,
-  { reason, isLocked }: NonNullable<HostState['disconnection']>,
-): TroubleDraft {
+function disconnected(node: TroubleSubject, { reason, kind }: NonNullable<HostState['disconnection']>): TroubleDraft {
   return {
     kind: 'node-disconnected',
     key: node.id || node.name,
     subject: node,
     isCritical: true,
-    title: `Node ${node.name} is ${isLocked ? 'locked' : 'not connected to its cluster'}`,
-    cause: `${safeError(reason)} Its containers keep running, but it gets no changes.`,
-    remedy: isLocked
-      ? 'Run "shoal swarm unlock" here.'
-      : 'Run "shoal status" on a manager, check that this host reaches its port 2377, and see "journalctl -u shoal".',
+    title: `Node ${node.name} ${DISCONNECTIONS[kind].state}`,
+    cause: safeError(reason) + (kind === 'not-loaded' ? '' : ' Its containers keep running, but it gets no changes.'),
+    remedy: DISCONNECTIONS[kind].remedy,
   }
 }
 

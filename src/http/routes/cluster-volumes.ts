@@ -79,7 +79,7 @@ export class ClusterVolumes {
     try {
       return isAtLeast(version, 42) ? await this.#backend.list('clustervolume', filters, signal) : []
     } catch (error) {
-      if (hasCode(error, 'swarm-inactive', 'swarm-worker', 'swarm-locked')) return []
+      if (hasCode(error, 'swarm-inactive', 'swarm-worker', 'swarm-locked', 'swarm-not-loaded')) return []
       throw error
     }
   }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../api/codec/codec.ts'
 import type { SwarmSpec } from '../../api/engine/engine-json.ts'
 import type { SwarmInitRequest, SwarmJoinRequest } from '../../api/engine/swarm-json.ts'
+import { WARNING_HEADER } from '../../api/engine/warning-header.ts'
 import type { SigningCa } from '../../api/generated/control.ts'
 import type { Cluster, TlsInfo } from '../../api/generated/objects.ts'
 import type { ClusterSpec, NodeAvailability } from '../../api/generated/specs.ts'
@@ -46,7 +47,8 @@ export interface SwarmBackend {
   /** @returns the node id */
   init(request: SwarmInit, signal: AbortSignal): Promise<string>
   join(request: SwarmJoin, signal: AbortSignal): Promise<void>
-  leave(force: boolean): Promise<void>
+  /** @returns where the cluster's state was set aside, if it was */
+  leave(force: boolean): Promise<string | undefined>
   unlock(key: string): Promise<void>
   /** The cluster's root certificate, parsed. */
   tlsInfo(cluster: Cluster): TlsInfo | undefined
@@ -77,8 +79,8 @@ export function swarmRoutes(backend: SwarmBackend, cluster: ClusterBackend): rea
       return empty(200)
     }),
     route('POST', '/swarm/leave', async ({ query }) => {
-      await backend.leave(query.flag('force'))
-      return empty(200)
+      const keptIn = await backend.leave(query.flag('force'))
+      return keptIn === undefined ? empty(200) : { ...empty(200), headers: { [WARNING_HEADER]: keptWarning(keptIn) } }
     }),
     route('POST', '/swarm/update', request => update(cluster, request)),
     route('GET', '/swarm/unlockkey', async ({ signal }) => {
@@ -91,6 +93,15 @@ export function swarmRoutes(backend: SwarmBackend, cluster: ClusterBackend): rea
       return empty(200)
     }),
   ]
+}
+
+function keptWarning(folder: string): string {
+  // A header can only hold ASCII.
+  const path = folder.replace(/[^ -~]/g, '?')
+  return (
+    `the cluster's state, with its secrets, keys and images, stays on that node for a week, in ${path}. ` +
+    `To delete it sooner, run there: rm -r '${path}'`
+  )
 }
 
 async function update(backend: ClusterBackend, request: ApiRequest): Promise<Reply<void>> {

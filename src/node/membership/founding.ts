@@ -19,9 +19,12 @@ import { stopManager, type OwnMembership } from './own-membership.ts'
  */
 export class Founding {
   readonly #own: OwnMembership
+  /** A backup while it is restored. Outside DATA/swarm, so that a failed upload leaves that folder alone. */
+  readonly #backupFile: string
 
   constructor(own: OwnMembership) {
     this.#own = own
+    this.#backupFile = join(own.parts.dataFolder, 'restore.backup')
   }
 
   /** Creates a cluster with this host as its first manager. @returns the node id */
@@ -36,15 +39,13 @@ export class Founding {
   /** Restores a cluster from a backup, with this host as its only manager. Keeps its CA, tokens and objects. */
   async restore(request: RestoreRequest): Promise<{ readonly nodeId: string; readonly summary: StateSummary }> {
     return this.#own.change(async () => {
-      const file = join(this.#own.folder, 'restore.backup')
+      const file = this.#backupFile
       try {
         const { state, credentials, restore, unlockKey, summary } = await receiveBackup(request, file, this.#own.parts)
         await this.#found(state, credentials, { restore }, unlockKey)
-        rmSync(file)
         return { nodeId: state.nodeId, summary }
-      } catch (error) {
-        if (this.#own.current === undefined) this.#own.forget()
-        throw error
+      } finally {
+        rmSync(file, { force: true })
       }
     })
   }
@@ -87,10 +88,11 @@ export class Founding {
     )
   }
 
-  /** Removes a cluster whose init was interrupted before the client got an answer. */
+  /** Gives up a cluster whose init or restore was interrupted before the client got an answer. */
   async undo(state: SwarmState): Promise<void> {
     this.#own.parts.logger.warn('starting a cluster was interrupted before it was there: undone')
     await this.#own.managers.create(state).stop()
+    rmSync(this.#backupFile, { force: true })
     this.#own.forget()
   }
 
@@ -103,18 +105,19 @@ export class Founding {
   ): Promise<void> {
     const own = this.#own
     try {
-      own.lock.begin(unlockKey)
+      own.begin(unlockKey)
       await own.managers.withOrders(orders, async () => {
         await own.enter(state, credentials)
         await own.current?.manager?.process.untilReady()
       })
+      // A cluster must not run with `isFounding` on disk, because the next daemon would give it up.
+      const { isFounding: _done, ...rest } = own.current?.state ?? state
+      own.remember(rest)
     } catch (error) {
       // So that the user can try again.
-      await own.end()
+      await own.abandon(state.nodeId)
       throw error
     }
-    const { isFounding: _done, ...rest } = own.current?.state ?? state
-    own.remember(rest)
     await own.untilJoined()
   }
 }

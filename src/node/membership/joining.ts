@@ -131,7 +131,7 @@ export class Joining implements AsyncDisposable {
     const node = await this.#untilAdmitted(request, place, signal)
     this.#isAdmitted = true
     try {
-      membership.lock.begin(node.unlockKey)
+      membership.begin(node.unlockKey)
       await membership.enter(node.state, node.credentials, node.through)
       await membership.current?.manager?.process.untilReady(signal)
     } catch (error) {
@@ -160,7 +160,7 @@ export class Joining implements AsyncDisposable {
     }
     try {
       await membership.current?.agent.removeTasks()
-      await membership.end()
+      await membership.abandon(state.nodeId)
     } catch (err) {
       membership.parts.logger.error('cannot remove all that the failed join has left on this host', { err })
     }

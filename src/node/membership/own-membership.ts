@@ -1,16 +1,18 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Node } from '../../api/generated/objects.ts'
+import type { NodeRole } from '../../api/generated/specs.ts'
 import { isDiskFull, ShoalError } from '../../base/errors.ts'
-import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
+import { notLoadedError, swarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { CertificateFiles } from '../../platform/certificates/certificate-files.ts'
+import { LeftClusters } from '../left-clusters.ts'
 import { memberDialer } from '../member-dialer.ts'
 import { NodeCertificates, type NodeCredentials } from '../node-certificates.ts'
 import { NodeLock } from '../node-lock.ts'
 import { OwnManagers, type OwnManager } from '../own-manager.ts'
-import { StateFile } from '../state-file.ts'
 import type { NodeAgent, SwarmNodeParts } from '../swarm-node-parts.ts'
 import type { SwarmState } from '../swarm-state.ts'
+import { SwarmFolder } from './swarm-folder.ts'
 
 /** A manager has just answered, so a session that takes this long is not merely slow. */
 const JOIN_TIMEOUT_MS = 120_000
@@ -23,14 +25,21 @@ export interface Membership {
   manager: OwnManager | undefined
 }
 
+/** A cluster on this host's disk that the daemon has not loaded. */
+export interface UnloadedCluster {
+  readonly role: NodeRole
+  readonly reason: string
+}
+
 /** This host's membership on disk and in memory. Starts and ends as a whole; changes run one at a time. */
 export class OwnMembership {
   readonly parts: SwarmNodeParts
+  readonly disk: SwarmFolder
+  readonly leftClusters: LeftClusters
   readonly folder: string
   readonly managerFolder: string
   readonly certificateFolder: string
   readonly certificateFiles: CertificateFiles
-  readonly stateFile: StateFile<SwarmState>
   readonly lock: NodeLock
   readonly managers: OwnManagers
   /** The stored state of a manager that waits for the unlock key. */
@@ -42,14 +51,17 @@ export class OwnMembership {
   #isChanging = false
   /** A write of the state has failed, so the file may be older. */
   #isFileBehind = false
+  /** What the folder had before the last init, join or restore began to write. */
+  #entriesBefore: readonly string[] | undefined
 
   /** @param onNode called with the managers' record of this node, at each change */
   constructor(parts: SwarmNodeParts, onNode: (node: Node) => void) {
     this.parts = parts
-    this.folder = join(parts.dataFolder, 'swarm')
-    this.managerFolder = join(this.folder, 'manager')
+    this.disk = new SwarmFolder(parts.dataFolder)
+    this.leftClusters = new LeftClusters(parts)
+    this.folder = this.disk.path
+    this.managerFolder = this.disk.managerFolder
     this.certificateFolder = join(this.folder, 'certificates')
-    this.stateFile = new StateFile(join(this.folder, 'state.json'))
     this.lock = new NodeLock(join(this.folder, 'lock.json'), parts.random)
     this.certificateFiles = new CertificateFiles(this.certificateFolder, this.lock.ring)
     this.managers = new OwnManagers(parts, {
@@ -66,10 +78,16 @@ export class OwnMembership {
   get isChanging(): boolean {
     return this.#isChanging
   }
+  get unloaded(): UnloadedCluster | undefined {
+    const isInUse = this.#current !== undefined || this.locked !== undefined || this.#isChanging
+    if (isInUse || !this.disk.hasCluster) return undefined
+    return { role: existsSync(this.managerFolder) ? 'manager' : 'worker', reason: this.#unloadedReason() }
+  }
 
   /**
    * Runs `work` exclusively. @param options.inside whether it requires a membership
-   * @throws ShoalError `membership-changing` (unavailable), `swarm-member` when it requires a host without one
+   * @throws ShoalError `membership-changing` (unavailable); `swarm-member`, `swarm-not-loaded` when it requires a host
+   * without one
    */
   async change<T>(work: () => Promise<T>, options: { readonly inside?: boolean } = {}): Promise<T> {
     if (this.#isChanging)
@@ -78,14 +96,33 @@ export class OwnMembership {
         'membership-changing',
         'This node is joining or leaving a swarm right now. Wait until that is done and try again.',
       )
-    if ((this.#current !== undefined || this.locked !== undefined) && options.inside !== true)
-      throw swarmStateError('member')
+    if (options.inside !== true) {
+      if (this.#current !== undefined || this.locked !== undefined) throw swarmStateError('member')
+      this.#refuseStoredCluster()
+    }
     this.#isChanging = true
     try {
       return await work()
     } finally {
       this.#isChanging = false
     }
+  }
+
+  /**
+   * The first write of an init, join or restore. Looks at the disk again, because a join or an upload takes time.
+   * @throws ShoalError `swarm-not-loaded` (unavailable)
+   */
+  begin(unlockKey: string): void {
+    this.#entriesBefore = this.disk.entries()
+    this.#refuseStoredCluster()
+    this.lock.begin(unlockKey)
+  }
+
+  /** Undoes a failed init, join or restore: stops everything, and removes only what it has written since begin(). */
+  async abandon(nodeId: string): Promise<void> {
+    await this.stop()
+    this.lock.clear()
+    this.disk.removeAdded(nodeId, this.#entriesBefore)
   }
 
   /**
@@ -114,10 +151,10 @@ export class OwnMembership {
       },
       credentials,
     )
-    const wasStored = existsSync(this.stateFile.path)
+    const wasStored = existsSync(this.disk.stateFile.path)
     try {
       await certificates.save()
-      this.stateFile.write(state)
+      this.#store(state)
     } catch (err) {
       // After a restart the files are there, and the node must obey also with a full disk.
       if (!wasStored || !isDiskFull(err)) throw err
@@ -166,27 +203,45 @@ export class OwnMembership {
     }
   }
 
-  /** Stops everything, and removes the stored membership. */
-  async end(): Promise<void> {
+  /** Stops everything, and keeps what is stored. */
+  async stop(): Promise<void> {
     if (this.#current !== undefined) await stopAll(this.#current)
     this.#current = undefined
-    this.forget()
   }
 
   /** Durable when it returns. If the state cannot be written, it is not used either. */
   remember(state: SwarmState): void {
     if (this.#current === undefined) return
     if (!this.#isFileBehind && JSON.stringify(state) === JSON.stringify(this.#current.state)) return
-    this.stateFile.write(state)
+    this.#store(state)
     this.#isFileBehind = false
     this.#current.state = state
   }
 
-  /** Deletes the stored state of a cluster that this host has left. */
-  forget(): void {
+  /**
+   * Gives up the stored cluster. A folder with a Raft state is set aside, because no other host may have that state.
+   * @returns where it was set aside; undefined if it was deleted
+   */
+  forget(): string | undefined {
     this.failure = ''
+    this.lock.clear()
+    if (this.disk.hasRaftState) return this.leftClusters.setAside(this.folder)
     rmSync(this.folder, { recursive: true, force: true })
-    this.lock.load()
+    return undefined
+  }
+
+  /** Never writes over the membership on a disk that was mounted after this one began. */
+  #store(state: SwarmState): void {
+    if (this.disk.isOfOtherNode(state.nodeId)) throw notLoadedError(this.#unloadedReason())
+    this.disk.stateFile.write(state)
+  }
+
+  #refuseStoredCluster(): void {
+    if (this.disk.hasCluster) throw notLoadedError(this.#unloadedReason())
+  }
+
+  #unloadedReason(): string {
+    return this.failure || `${this.folder} has appeared since the daemon started, as when a disk is mounted late`
   }
 
   /** A full disk must not end the session that brought the list. */

@@ -1,3 +1,4 @@
+import { MEMBER_RECOVERY_HINT } from '../../base/manager-recovery-hint.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { Sealer, unseal, type LogKey } from './log-seal.ts'
 
@@ -26,8 +27,7 @@ export function openText(keys: readonly LogKey[], text: string, place: string): 
     throw new ShoalError(
       'failed-precondition',
       'seal-key-missing',
-      `${place} is sealed with a key that this node does not have: restore it together with swarm/lock.json from ` +
-        `one backup, or leave the cluster with 'docker swarm leave --force' and join it again`,
+      `${place} is sealed with a key that this node does not have in swarm/lock.json; ${MEMBER_RECOVERY_HINT}`,
     )
   }
   return unseal(key, Buffer.from(text.trimEnd().slice(PREFIX.length + keyId.length + 2), 'base64'), place).toString()
