@@ -86,7 +86,7 @@ function networkFaults(ownership: Ownership, { spec, before }: ServiceChange): r
   })
 }
 
-function attachmentsOf(spec: ServiceSpec | undefined): ServiceSpec['networks'] {
+export function attachmentsOf(spec: ServiceSpec | undefined): ServiceSpec['networks'] {
   return [...(spec?.networks ?? []), ...(spec?.task?.networks ?? [])]
 }
 

@@ -5,12 +5,21 @@ import type { ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../src/api/swarm/stack-scope.ts'
 import { STACK_LABEL, stackOf } from '../../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
-import { blobNameOf, type Blob, withNewestValues } from '../../store/blob-versions.ts'
+import { blobNameOf, isBlobKind, isEarlierVersion, withVersions, type Blob } from '../../store/blob-versions.ts'
 import { findObject } from '../../store/find-object.ts'
 import type { ObjectKind, StoreTx, StoreView } from '../../store/object-store.ts'
+import { provenVersion, versionIn } from '../blob-values.ts'
+import { rollbackFaults, sharedVolumeFaults, valueFault } from './admin-rights.ts'
 import { isBackupSecret, serviceFaults } from './check-service.ts'
 import { Ownership, type Labelled } from './ownership.ts'
-import { CONFIG_FIELDS, NETWORK_FIELDS, refusedFields, SECRET_FIELDS, SERVICE_FIELDS } from './spec-fields.ts'
+import {
+  CONFIG_FIELDS,
+  NETWORK_FIELDS,
+  refusedFields,
+  SECRET_FIELDS,
+  SERVICE_FIELDS,
+  serviceFieldFaults,
+} from './spec-fields.ts'
 
 const FIELDS = { service: SERVICE_FIELDS, network: NETWORK_FIELDS, secret: SECRET_FIELDS, config: CONFIG_FIELDS }
 
@@ -22,6 +31,13 @@ interface Written {
   readonly kind: Kind
   readonly id: string
   readonly before: Labelled | undefined
+}
+
+interface Faults {
+  /** What the object itself may not have. */
+  readonly own: readonly string[]
+  /** How it would change what a service with an admin's rights reads. */
+  readonly ofReaders: readonly string[]
 }
 
 export interface ChangeRequest {
@@ -57,7 +73,10 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: ChangeReque
   }
   const result = change(interceptWrites(tx, onWrite))
   const logins = new Set(services.map(spec => spec?.task?.container?.registryAuth ?? ''))
-  const faults = [...new Set([...written.values()].flatMap(each => faultsOf(tx, scope, each, logins)))]
+  const all = [...written.values()].flatMap(each => faultsOf(tx, scope, each, logins) ?? [])
+  // A service that is itself refused would be taken for a reader with an admin's rights, so those faults come first.
+  const own = all.flatMap(each => each.own)
+  const faults = [...new Set(own.length > 0 ? own : all.flatMap(each => each.ofReaders))]
   if (faults.length === 0) return result
   const rest = faults.length > FAULTS_SHOWN ? [`and ${faults.length - FAULTS_SHOWN} more`] : []
   throw outOfScope(['a deployer may not do this:', ...faults.slice(0, FAULTS_SHOWN), ...rest, REMEDY].join('\n'))
@@ -95,36 +114,57 @@ function faultsOf(
   scope: StackScope,
   { kind, id, before }: Written,
   logins: ReadonlySet<string>,
-): readonly string[] {
+): Faults | undefined {
   const object = view.get(kind, id)
-  if (object?.spec === undefined) return []
+  if (object?.spec === undefined) return undefined
   const { spec } = object
-  const name = kind === 'secret' || kind === 'config' ? blobNameOf(object as Blob) : (spec.annotations?.name ?? '')
+  const name = isBlobKind(kind) ? blobNameOf(object as Blob) : (spec.annotations?.name ?? '')
+  const named = (faults: readonly (string | undefined)[]): readonly string[] =>
+    faults.flatMap(fault => (fault === undefined ? [] : `${kind} ${name}: ${fault}`))
   const stack = stackOf(spec.annotations)
-  if (stack === undefined) return [`${kind} ${name}: it needs the label ${STACK_LABEL} with one of ${scope.join(', ')}`]
+  if (stack === undefined)
+    return { own: named([`it needs the label ${STACK_LABEL} with one of ${scope.join(', ')}`]), ofReaders: [] }
   checkInScope(scope, stack)
-  if (kind === 'service' && isOnlyScaled(view, before as Service | undefined, object as Service)) return []
+  if (kind === 'service' && isOnlyScaled(view, before as Service | undefined, object as Service)) return undefined
   const ownership = new Ownership(view, scope, stack)
   const nameFault = before === undefined ? ownership.nameFault(name) : undefined
-  const faults = [
-    ...(nameFault === undefined ? [] : [`its name ${nameFault}`]),
-    ...refusedFields(FIELDS[kind], spec).map(fault => fault.replace(/^task\.(container\.(host\.)?)?/, '')),
-    ...(kind === 'secret' && isBackupSecret(view, name) ? ['backups take their settings from it'] : []),
-    ...(kind === 'service'
-      ? serviceFaults(ownership, { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins })
-      : []),
-  ]
-  return faults.map(fault => `${kind} ${name}: ${fault}`)
+  const own = [nameFault && `its name ${nameFault}`]
+  if (kind === 'service') {
+    const change = { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins }
+    return {
+      own: named([...own, ...serviceFieldFaults(spec), ...serviceFaults(ownership, change)]),
+      ofReaders: named([
+        ...sharedVolumeFaults(ownership, change.spec),
+        ...rollbackFaults(ownership, object as Service),
+      ]),
+    }
+  }
+  if (kind === 'secret' && isBackupSecret(view, name)) own.push('backups take their settings from it')
+  const isNewValue = isBlobKind(kind) && hasNewValue(before as Blob | undefined, object as Blob)
+  return {
+    own: named([...own, ...refusedFields(FIELDS[kind], spec)]),
+    ofReaders: isNewValue ? named([valueFault(ownership, kind, name)]) : [],
+  }
+}
+
+/** Whether a version has become the newest of its secret or config, or is that and has other content. */
+function hasNewValue(before: Blob | undefined, after: Blob): boolean {
+  if (isEarlierVersion(after)) return false
+  if (before === undefined || isEarlierVersion(before)) return true
+  return !isDeepStrictEqual({ ...before.spec, annotations: {} }, { ...after.spec, annotations: {} })
 }
 
 /** A deployer may scale, pause or restart a service even if an admin gave it settings that deployers cannot set. */
 function isOnlyScaled(view: StoreView, before: Service | undefined, after: Service): boolean {
-  const plain = (service: Service): unknown => {
-    // A restart takes the newest values of the same secrets and configs.
-    const spec = service.spec && withNewestValues(view, service.spec)
-    return { ...spec, replicated: {}, task: { ...spec?.task, forceUpdate: 0 } }
-  }
-  return before !== undefined && isDeepStrictEqual(plain(before), plain(after))
+  if (before?.spec === undefined || after.spec === undefined) return false
+  // A restart takes the newest values, and a rollback those that have run well. valueFault() guards both.
+  const spec = withVersions(after.spec, each =>
+    [view.findByName(each.kind, each.name)?.id, provenVersion(view, before, each)].includes(each.id)
+      ? versionIn(before.spec, each)
+      : undefined,
+  )
+  const plain = (each: ServiceSpec): unknown => ({ ...each, replicated: {}, task: { ...each.task, forceUpdate: 0 } })
+  return isDeepStrictEqual(plain(before.spec), plain(spec))
 }
 
 /**

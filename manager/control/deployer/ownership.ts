@@ -22,6 +22,11 @@ export class Ownership {
     this.#scope = scope
   }
 
+  /** The same deployer's view from another of its stacks. */
+  forStack(stack: string): Ownership {
+    return new Ownership(this.view, this.#scope, stack)
+  }
+
   isOwn(object: Labelled | undefined): boolean {
     return this.ownsStack(stackOf(object?.spec?.annotations))
   }

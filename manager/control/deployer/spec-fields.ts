@@ -187,6 +187,13 @@ export const NETWORK_FIELDS: FieldTable = {
 export const CONFIG_FIELDS: FieldTable = { annotations: OBJECT_ANNOTATIONS, data: 'allowed', templating: TEMPLATING }
 export const SECRET_FIELDS: FieldTable = { ...CONFIG_FIELDS, driver: 'refused' }
 
+export const TIME_ZONE_FILES: readonly string[] = ['/etc/localtime', '/etc/timezone']
+
+/** The refused fields of a service, with the short paths that messages use. */
+export function serviceFieldFaults(spec: object): readonly string[] {
+  return refusedFields(SERVICE_FIELDS, spec).map(fault => fault.replace(/^task\.(container\.(host\.)?)?/, ''))
+}
+
 /** One error text for each field of `message` that the table rejects. Zero values always pass. */
 export function refusedFields(table: FieldTable, message: object, prefix = ''): readonly string[] {
   return Object.entries(message).flatMap(([field, value]: readonly [string, unknown]) => {
@@ -197,7 +204,7 @@ export function refusedFields(table: FieldTable, message: object, prefix = ''): 
     if (typeof decision !== 'function')
       return [value].flat().flatMap(item => {
         const { source } = item as { readonly source?: string }
-        const hint = source === '/etc/localtime' || source === '/etc/timezone' ? '; set the variable TZ instead' : ''
+        const hint = TIME_ZONE_FILES.includes(source ?? '') ? '; set the variable TZ instead' : ''
         return refusedFields(decision, item as object, `${path}.`).map(fault =>
           source ? `${fault} (${source})${hint}` : fault,
         )

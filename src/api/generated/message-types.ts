@@ -650,6 +650,8 @@ import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
   Arrival,
+  CheckWriteRequest,
+  CheckWriteResponse,
   FindNeededRequest,
   FindNeededResponse,
   JudgeCopyRequest,
@@ -778,6 +780,8 @@ export interface MessageTypes {
   readonly CheckPolicyRequest: CheckPolicyRequest
   readonly CheckPolicyResponse: CheckPolicyResponse
   readonly CheckPortsRequest: CheckPortsRequest
+  readonly CheckWriteRequest: CheckWriteRequest
+  readonly CheckWriteResponse: CheckWriteResponse
   readonly ClaimBackupRequest: ClaimBackupRequest
   readonly ClaimBackupResponse: ClaimBackupResponse
   readonly ClientFile: ClientFile

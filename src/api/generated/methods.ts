@@ -3,6 +3,8 @@ import type { AccessState, ChangeAccessRequest, GetAccessRequest } from './acces
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
+  CheckWriteRequest,
+  CheckWriteResponse,
   FindNeededRequest,
   FindNeededResponse,
   JudgeCopyRequest,
@@ -1099,5 +1101,11 @@ export const STICKY_VOLUMES_RPC = {
     'unary',
     'UseVolumeRequest',
     'ListVolumesResponse',
+  ),
+  checkWrite: rpcMethod<CheckWriteRequest, CheckWriteResponse>(
+    'shoal.v1.StickyVolumes/CheckWrite',
+    'unary',
+    'CheckWriteRequest',
+    'CheckWriteResponse',
   ),
 }

@@ -14867,6 +14867,31 @@ export const SCHEMA = {
          "id": 5
         }
        }
+      },
+      "CheckWriteRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "stack": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "CheckWriteResponse": {
+       "fields": {
+        "refusal": {
+         "type": "string",
+         "id": 1
+        }
+       }
       }
      }
     }

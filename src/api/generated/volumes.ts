@@ -195,3 +195,15 @@ export interface UseVolumeRequest {
   readonly isEmpty: boolean
   readonly force: boolean
 }
+
+/** stacks: the deployer's scope. stack: the one that it deploys. */
+export interface CheckWriteRequest {
+  readonly name: string
+  readonly stacks: readonly string[]
+  readonly stack: string
+}
+
+/** refusal: empty if the deployer may write. */
+export interface CheckWriteResponse {
+  readonly refusal: string
+}

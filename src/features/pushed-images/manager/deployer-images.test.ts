@@ -3,6 +3,7 @@ import test from 'node:test'
 import { IMAGES_MAX, imagesOf, recordImage } from '../../../../manager/store/image-catalog.ts'
 import { checkImageUse } from '../../../../manager/store/image-use.ts'
 import { createTestStore } from '../../../../manager/store/test-store.ts'
+import { serviceSpec } from '../../../../test/support/deployer-world.ts'
 import { make } from '../../../api/codec/codec.ts'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
@@ -53,6 +54,30 @@ test('a stack may use no image of another, in any spelling, and no id', async ()
     ...[digest(1), digest(1).slice(7), 'sha256:0', 'ab'],
   ])
     assert.throws(() => checkImageUse(store.view(), store.hooks, 'shop', name), REFUSED, name)
+})
+
+test("a deployer's image does not reach a service with an admin's rights, by its tag or by an admin's next build", async () => {
+  const built = (name: string, version: number): PushedImage => ({
+    ...imageOf(name, 'shop', version),
+    owner: { stack: 'shop', inputs: 'of the admin', stackSeen: false },
+  })
+  const { store, record } = await cluster([built('shop_agent', 1), built('shop_pinned', 1)])
+  const mounts = [
+    { type: 'bind', source: '/', target: '/host' },
+    ...[`shop_pinned:latest@${digest(1)}`, 'shop_local'].map(source => ({ type: 'image', source }) as const),
+  ] as const
+  const spec = serviceSpec('shop_agent', { image: 'shop_agent', mounts })
+  await store.update(tx => tx.create('service', make('Service', { id: 'a', spec })))
+  for (const name of ['shop_agent', 'shop_local'])
+    await assert.rejects(record(name, 'shop', 2), /shop_agent reads it with an admin's rights .*have an admin deploy/)
+  await record('shop_agent:other', 'shop', 3)
+  for (const image of [built('shop_agent', 1), built('shop_pinned', 1), built('shop_pinned', 2), built('shop_web', 2)])
+    await store.update(tx => recordDeployerImage(tx, ['shop'], image))
+  const reusable = imagesOf(store.view()).filter(({ owner }) => owner?.inputs === 'of the admin')
+  assert.deepEqual(
+    reusable.map(image => `${image.repository.replace(/.*\//, '')} ${image.digest.at(-1)}`),
+    ['shop_agent 1', 'shop_pinned 1', 'shop_web 2'],
+  )
 })
 
 test('a deployer records only names of its stack that nobody else has or runs', async () => {

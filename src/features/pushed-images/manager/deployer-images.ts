@@ -1,3 +1,5 @@
+import { activeSpecs, findReader } from '../../../../manager/control/deployer/admin-rights.ts'
+import { Ownership } from '../../../../manager/control/deployer/ownership.ts'
 import {
   IMAGES_MAX,
   imagesOf,
@@ -7,7 +9,7 @@ import {
 } from '../../../../manager/store/image-catalog.ts'
 import { isOfOtherStack } from '../../../../manager/store/image-use.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
-import { familiarRepository } from '../../../api/engine/image-reference.ts'
+import { familiarRepository, type ImageReference } from '../../../api/engine/image-reference.ts'
 import type { PushedImage } from '../../../api/generated/objects.ts'
 import { isNamedForStack, stackImagePrefix } from '../../../api/swarm/stack-image-names.ts'
 import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../api/swarm/stack-scope.ts'
@@ -30,7 +32,7 @@ export function recordDeployerImage(tx: StoreTx, scope: StackScope, image: Pushe
   checkInScope(scope, stack)
   checkStackMayUseName(tx, stack, image.repository)
   const before = imagesOf(tx).length
-  recordImage(tx, image)
+  recordImage(tx, guardedImage(new Ownership(tx, scope, stack), image))
   // Check the quota after recording, because the new version may have evicted an old one.
   const after = imagesOf(tx)
   if (after.length <= before) return
@@ -57,6 +59,34 @@ function checkStackMayUseName(view: StoreTx, stack: string, repository: string):
       ? versions.some(({ owner }) => owner?.stack !== stack) || usesOfOthers.some(({ digest }) => digest === undefined)
       : usesOfOthers.length > 0 || isOfOtherStack(view, view.hooks, stack, repository)
   if (isTaken) throw outOfScope(`the name ${name} is taken outside of the stack ${stack}; give the image another`)
+}
+
+/**
+ * Keeps a new version from reaching a service with an admin's rights. One that follows the tag would run it. One with a
+ * digest would get it from an admin's next build, which reuses the version that claims the same inputs.
+ * @throws ShoalError `out-of-scope`
+ */
+function guardedImage(ownership: Ownership, image: PushedImage): PushedImage {
+  const { repository, tag, digest, owner } = image
+  const readerOf = (isRead: (used: ImageReference) => boolean): string | undefined =>
+    findReader(ownership, service =>
+      activeSpecs(service).filter(({ task }) =>
+        imagesOfTask(task)
+          .flatMap(text => tryParseReference(text) ?? [])
+          .some(used => used.repository === repository && isRead(used)),
+      ),
+    )
+  const known = imagesOf(ownership.view).find(
+    each => each.repository === repository && each.tag === tag && each.digest === digest,
+  )
+  const follower = readerOf(used => used.digest === undefined && (used.tag ?? 'latest') === tag)
+  if (follower !== undefined && known?.superseded !== false)
+    throw outOfScope(
+      `a deployer cannot replace the image ${familiarRepository(repository)}:${tag}: ${follower}; ` +
+        'have an admin deploy the change, or give the image another name',
+    )
+  if (owner === undefined || readerOf(() => true) === undefined) return image
+  return { ...image, owner: { ...owner, inputs: known?.owner?.inputs ?? '' } }
 }
 
 function tooManyImagesError(what: string): ShoalError {

@@ -1,8 +1,13 @@
 import { MOVE_ACTIONS, type MoveVolumeJson, type UseVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import { STICKY_VOLUMES_RPC } from '../../../api/generated/methods.ts'
-import type { ListVolumesResponse, MoveVolumeRequest, UseVolumeRequest } from '../../../api/generated/volumes.ts'
+import type {
+  CheckWriteRequest,
+  ListVolumesResponse,
+  MoveVolumeRequest,
+  UseVolumeRequest,
+} from '../../../api/generated/volumes.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
-import { ShoalError } from '../../../base/errors.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
 import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../../http/access/route-rules.ts'
 import { stickyVolumesToJson } from '../../../http/convert/sticky-volume.ts'
@@ -19,6 +24,8 @@ export interface StickyVolumesBackend {
   /** Returns when the move has begun. */
   move(request: MoveVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse>
   use(request: UseVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse>
+  /** Why a deployer may not send files to a volume; empty if it may, or if the leader is too old to know. */
+  checkWrite(request: CheckWriteRequest, signal: AbortSignal): Promise<string>
 }
 
 export function stickyVolumeRoutes(backend: StickyVolumesBackend): readonly RuledRoute[] {
@@ -54,5 +61,13 @@ export function createStickyVolumesBackend(swarm: SwarmNode): StickyVolumesBacke
     list: signal => call(STICKY_VOLUMES_RPC.list, {}, signal),
     move: (request, signal) => call(STICKY_VOLUMES_RPC.move, request, signal),
     use: (request, signal) => call(STICKY_VOLUMES_RPC.use, request, signal),
+    checkWrite: async (request, signal) => {
+      try {
+        return (await call(STICKY_VOLUMES_RPC.checkWrite, request, signal)).refusal
+      } catch (error) {
+        if (hasCode(error, 'managers-outdated')) return ''
+        throw error
+      }
+    },
   }
 }

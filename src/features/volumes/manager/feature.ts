@@ -1,4 +1,6 @@
 import { databaseProblems } from '../../../../manager/control/database-sharing.ts'
+import { volumeWriteFault } from '../../../../manager/control/deployer/admin-rights.ts'
+import { Ownership } from '../../../../manager/control/deployer/ownership.ts'
 import type { FeatureWork, ManagerFeature } from '../../../../manager/feature/feature.ts'
 import {
   MANAGER_READ,
@@ -28,7 +30,10 @@ export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
   name: 'volumes',
   adjustSpec: (spec, current) => withAdoptedPlacement(spec, current?.spec),
   findTroubles: sharedDatabaseFindings,
-  rpcs: (_deps, work) => [
+  rpcs: (deps, work) => [
+    unaryRpc(STICKY_VOLUMES_RPC.checkWrite, MANAGER_READ, ({ name, stacks, stack }) => ({
+      refusal: deps.store.rehearse(tx => volumeWriteFault(new Ownership(tx, stacks, stack), name)) ?? '',
+    })),
     ...volumeRpcs(
       () => work().volumes,
       () => work().backups,

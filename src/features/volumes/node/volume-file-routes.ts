@@ -32,11 +32,14 @@ interface FileOperation {
   readonly rule: RouteRule
   /** What the node needs, if that came after Shoal 0.3.0. */
   readonly needs?: Ability
-  readonly run: (host: FolderHost, name: string, request: ApiRequest) => Promise<Reply>
+  /** @param refusal why the caller may not change the volume's files; empty if it may */
+  readonly run: (host: FolderHost, name: string, request: ApiRequest, refusal: string) => Promise<Reply>
 }
 
 /** The query parameter by which a manager tells a node that the caller is a deployer. */
 const OF_DEPLOYER = 'deployer'
+/** The query parameter by which a manager passes its refusal to the node, which alone sees whether files change. */
+const REFUSAL = 'refusal'
 const loadFolderRequests = () => import('./folders/folder-requests.ts')
 const ARCHIVE_PATH = '/shoal/volumes/{name}/archive'
 const pathParameter = ({ query }: ApiRequest): string => query.text('path') || '/'
@@ -79,7 +82,8 @@ const FILE_OPERATIONS: readonly FileOperation[] = [
     method: 'PUT',
     path: '/shoal/volumes/{name}',
     rule: scoped(admin('volume fill')),
-    run: async ({ engine: { volumeArchives } }, name, { query, body }) => {
+    run: async ({ engine: { volumeArchives } }, name, { query, body }, refusal) => {
+      if (refusal !== '') throw outOfScope(refusal)
       const stack = query.text('stack')
       await volumeArchives.fill(name, stack === '' ? {} : { [STACK_LABEL]: stack, [DATA_FOLDER_LABEL]: 'true' }, body)
       return empty(201)
@@ -104,7 +108,7 @@ const FILE_OPERATIONS: readonly FileOperation[] = [
     path: '/shoal/volumes/{name}/files',
     rule: scoped(ADMIN),
     needs: 'sent-folders',
-    run: async (...call) => (await loadFolderRequests()).findFiles(...call),
+    run: async (host, name, request) => (await loadFolderRequests()).findFiles(host, name, request),
   },
   {
     method: 'DELETE',
@@ -119,22 +123,24 @@ const FILE_OPERATIONS: readonly FileOperation[] = [
 
 export function volumeFileRoutes(
   deps: FileRouteDeps,
-  sticky: Pick<StickyVolumesBackend, 'list'>,
+  sticky: Pick<StickyVolumesBackend, 'list' | 'checkWrite'>,
 ): readonly RuledRoute[] {
   return FILE_OPERATIONS.map(({ method, path, rule, needs, run }) =>
     ruledRoute(method, path, rule, async request => {
       const { params, query, signal } = request
       const name = params.name ?? ''
       const isDeployer = checkDeployer(name, request)
+      const refusal = isDeployer && method === 'PUT' ? await writeRefusal(sticky, name, request) : ''
       const { nodeId, hostname } = await findVolumeNode(deps, sticky, name, request, needs === 'sent-folders')
       const node = await deps.taskAccess.find({ nodeId }, signal)
       if (node?.connection === undefined) {
         if (isDeployer) checkOwner(deps.folderHost, name, request)
-        return run(deps.folderHost, name, request)
+        return run(deps.folderHost, name, request, refusal)
       }
       const { connection } = node
       const forwarded = new URLSearchParams(query.toString())
       if (isDeployer) forwarded.set(OF_DEPLOYER, '1')
+      if (refusal !== '') forwarded.set(REFUSAL, refusal)
       const answer = await forwardRequest(connection, {
         method,
         path: `${path.replace('{name}', encodeURIComponent(name))}?${forwarded.toString()}`,
@@ -158,7 +164,7 @@ function nodeVolumeFileRoutes(host: FolderHost, guard: () => void): readonly Rou
       guard()
       const name = request.params.name ?? ''
       if (request.query.text(OF_DEPLOYER) !== '') checkOwner(host, name, request)
-      return run(host, name, request)
+      return run(host, name, request, request.query.text(REFUSAL))
     }),
   )
 }
@@ -170,6 +176,16 @@ function checkDeployer(name: string, request: ApiRequest): boolean {
   checkInScope(scope, stack)
   if (!name.startsWith(`${stack}_`)) throw notOfStack(name, stack)
   return true
+}
+
+async function writeRefusal(
+  sticky: Pick<StickyVolumesBackend, 'checkWrite'>,
+  name: string,
+  request: ApiRequest,
+): Promise<string> {
+  const asked = { name, stacks: scopeOf(request) ?? [], stack: request.query.text('stack') }
+  const fault = await sticky.checkWrite(asked, request.signal)
+  return fault && `a deployer cannot change the files of the volume ${name}: ${fault}`
 }
 
 /** The name does not prove whose a volume is: `shop_old_data` may belong to `shop` or to `shop_old`. */

@@ -28,12 +28,12 @@ export async function findFiles(host: FolderHost, name: string, request: ApiRequ
   return json({ Files: files })
 }
 
-export async function putSent(host: FolderHost, name: string, { body }: ApiRequest): Promise<Reply> {
+export async function putSent(host: FolderHost, name: string, { body }: ApiRequest, refusal: string): Promise<Reply> {
   try {
     const data = await dataFolder(host, name)
     const flush = (path: string): Promise<void> => host.kernel.mounts.sync(path)
     await host.updateLocks.run(name, () =>
-      updateFolder({ data, flush, alone: work => whileFrozen(host, name, work) }, body),
+      updateFolder({ data, flush, alone: work => whileFrozen(host, name, work), refusal }, body),
     )
     return empty(204)
   } catch (error) {
