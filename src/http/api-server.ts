@@ -4,6 +4,7 @@ import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import { createAccessCheck } from './access/access-check.ts'
 import { withDeployerRoutes } from './access/deployer-routes.ts'
+import { withOperatorRoutes } from './access/operator-routes.ts'
 import { rulesWith, type RuledRoute } from './access/route-rules.ts'
 import type { Backends } from './backends.ts'
 import { ClusterEvents } from './task-access/cluster-events.ts'
@@ -73,7 +74,8 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
   const { backends, logger, clock, version, corsOrigins = '', routes = [] } = parts
   const swarmEvents = new SwarmEvents({ control: backends.control, clock, logger })
   const feed = backends.live && new LiveFeed({ backend: backends.live, load: backends.load, clock, logger })
-  const core = withDeployerRoutes(routesOf(parts, swarmEvents), { ...parts, control: backends.control })
+  const ofRoles = withOperatorRoutes(routesOf(parts, swarmEvents), backends.control)
+  const core = withDeployerRoutes(ofRoles, { ...parts, control: backends.control })
   return new HttpServer({
     router: new Router([...(feed?.routes() ?? []), ...core, ...routes]),
     access: createAccessCheck(backends.audit?.record ?? (() => {}), rulesWith(routes)),

@@ -26,8 +26,10 @@ const OF_VIEWERS = new RegExp(
     'shoal/services/{id}/why|(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )
-const OF_OPERATORS =
-  /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability|ports\/check)$/
+const OF_OPERATORS = new RegExp(
+  '^POST /((services|nodes)/{id}/update|' +
+    'shoal/(services/{id}/(scale|pause|resume|rollback|restart)|nodes/({id}/availability|plan)|ports/check))$',
+)
 const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
     'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +

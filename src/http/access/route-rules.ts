@@ -77,7 +77,8 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /services/{id}': scoped(viewer(views.SERVICE)),
   'GET /services/{id}/logs': scoped(SWARM_LOGS),
   'POST /services/create': scoped(admin('service create')),
-  'POST /services/{id}/update': scoped(admin('service update')),
+  // Operators have handlers of their own for the updates of services and nodes, in operator-routes.ts.
+  'POST /services/{id}/update': scoped(operator('service update')),
   'DELETE /services/{id}': scoped(admin('service remove')),
   'POST /shoal/services/{id}/scale': scoped(operator('service scale')),
   'POST /shoal/services/{id}/pause': scoped(operator('service pause')),
@@ -89,12 +90,12 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /tasks/{id}': scoped(viewer(views.TASK)),
   'GET /tasks/{id}/logs': scoped(SWARM_LOGS),
   'GET /shoal/tasks/{id}/placement': VIEWER,
-  'POST /shoal/nodes/plan': ADMIN,
+  'POST /shoal/nodes/plan': { role: 'operator' },
   'GET /shoal/tasks/{id}/terminal': admin('task terminal'),
 
   'GET /nodes': scoped(viewer(views.NODE)),
   'GET /nodes/{id}': scoped(viewer(views.NODE)),
-  'POST /nodes/{id}/update': admin('node update'),
+  'POST /nodes/{id}/update': operator('node update'),
   'DELETE /nodes/{id}': admin('node remove'),
   'POST /shoal/nodes/{id}/availability': operator('node availability'),
 

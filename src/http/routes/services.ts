@@ -16,6 +16,7 @@ import { serviceSpecFromJson } from '../convert/service-spec.ts'
 import { SERVICE_SPEC } from '../json/swarm-shapes.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { isAtLeast } from '../server/api-version.ts'
+import type { Query } from '../server/query.ts'
 import { array, empty, json, type Reply } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend } from './control-backend.ts'
@@ -76,9 +77,7 @@ async function update(
 ): Promise<Reply<Answers['POST /services/{id}/update']>> {
   const { params, query, signal } = request
   const version = objectVersion(query.text('version'), 'service')
-  const rollback = query.text('rollback')
-  if (!['', 'none', 'previous', 'last-good'].includes(rollback))
-    throw new ShoalError('invalid-argument', 'bad-parameter', `unrecognized rollback option ${rollback.slice(0, 100)}`)
+  const rollback = rollbackIn(query)
   const registryAuthFrom = query.text('registryAuthFrom')
   if (registryAuthFrom !== '' && registryAuthFrom !== 'spec' && registryAuthFrom !== 'previous-spec') {
     throw new ShoalError(
@@ -91,8 +90,6 @@ async function update(
   const { id: ref = '' } = params
   // Clients send the id that they have read. Names and prefixes are looked up first.
   const id = SWARM_ID.test(ref) ? ref : (await lookup(backend.get('service', ref, signal))).id
-  const change =
-    rollback === 'previous' ? { rollback: true } : rollback === 'last-good' ? { rollBackToLastGood: true } : { spec }
   const { warnings } = await control(
     backend.update(
       {
@@ -100,7 +97,7 @@ async function update(
         id,
         version,
         registryAuthFrom,
-        ...change,
+        ...(rollback ?? { spec }),
       },
       signal,
     ),
@@ -110,6 +107,15 @@ async function update(
     throw error
   })
   return json(warningsJson(warnings))
+}
+
+/** The rollback that an update's query asks for. @throws ShoalError `bad-parameter` */
+export function rollbackIn(query: Query): { rollback: true } | { rollBackToLastGood: true } | undefined {
+  const rollback = query.text('rollback')
+  if (rollback === '' || rollback === 'none') return undefined
+  if (rollback === 'previous') return { rollback: true }
+  if (rollback === 'last-good') return { rollBackToLastGood: true }
+  throw new ShoalError('invalid-argument', 'bad-parameter', `unrecognized rollback option ${rollback.slice(0, 100)}`)
 }
 
 /** Clients read the field even without warnings. */

@@ -2,6 +2,7 @@ import type { Node, NodeSpec } from '../../../api/engine/swarm-json.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { hasRemoteCode } from '../../../client/api-client.ts'
 import { awaitVolumesDrained } from '../../../features/volumes/cli/await-moves.ts'
 import { planNodes } from '../../../machine/stranded-services.ts'
 import { confirm, isInteractive } from '../../ask.ts'
@@ -58,7 +59,10 @@ export const NODE_UPDATE = command({
     await updateNode(context, node, spec)
     print(context, ref)
     if (flags.detach || spec.Availability !== 'drain') return
-    await awaitVolumesDrained(context, node.ID ?? '')
+    // An operator may not list volumes, and waits only for the tasks.
+    await awaitVolumesDrained(context, node.ID ?? '').catch((error: unknown) => {
+      if (!hasRemoteCode(error, 'role-too-low')) throw error
+    })
     await awaitEmpty(context, node.ID ?? '')
   },
 })

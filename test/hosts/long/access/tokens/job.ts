@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { certificatePair } from '../../../../support/certificate-pair.ts'
-import { run, type Lab } from '../../../../support/lab.ts'
+import { run, type Lab, type Output } from '../../../../support/lab.ts'
 import { eventually } from '../../../../support/until.ts'
 
 export const HOST = 'shoal.example.test'
@@ -36,14 +36,28 @@ export class Job {
 
   /** Returns what the program printed, which must end with this status. */
   async run(status: number, words: readonly string[], variables: Variables = {}, folder = '/'): Promise<string> {
+    const { stdout, stderr, ...ended } = await this.#spawn(words, variables, folder)
+    assert.equal(ended.status, status, `${words.join(' ')}\n${stdout}${stderr}`)
+    return stdout + stderr
+  }
+
+  /** Runs a program that may fail. */
+  async attempt(
+    words: readonly string[],
+    variables: Variables = {},
+    folder = '/',
+  ): Promise<{ readonly isOk: boolean; readonly output: string }> {
+    const { status, stdout, stderr } = await this.#spawn(words, variables, folder)
+    return { isOk: status === 0, output: stdout + stderr }
+  }
+
+  async #spawn(words: readonly string[], variables: Variables, folder: string): Promise<Output> {
     const script = 'mount --bind "$0" /etc/hosts && cd "$1" && shift && exec "$@"'
     const env = {
       ...{ SHOAL_HOST: ORIGIN, NODE_EXTRA_CA_CERTS: this.caPath, DOCKER_CONFIG: join(this.#lab.folder, 'config') },
       ...variables,
     }
     const inside = ['netns', 'exec', `${this.#lab.name}-lan`, 'sh', '-c', script, this.#hostsPath, folder]
-    const { stdout, stderr, ...ended } = await run('ip', [...inside, ...words], { env })
-    assert.equal(ended.status, status, `${words.join(' ')}\n${stdout}${stderr}`)
-    return stdout + stderr
+    return run('ip', [...inside, ...words], { env })
   }
 }
