@@ -30,20 +30,21 @@ export function rawEnvText(text: string, report: ReportLine): readonly EnvLine[]
   })
 }
 
-/**
- * Parses Compose's syntax: `export`, quoted multi-line values, comments, `NAME: value`, and variables in values.
- * `lookup` resolves these, with access to the lines above.
- */
-export function dotEnvText(
-  text: string,
-  lookup: (name: string, earlierVariables: Lookup) => string | undefined,
-  report: ReportLine,
-  warnUnset?: ReportLine,
-): readonly EnvLine[] {
+export interface EnvRules {
+  /** Resolves a variable in a value, with access to the lines above. */
+  readonly lookup: (name: string, earlierVariables: Lookup, line: number) => string | undefined
+  readonly report: ReportLine
+  /** Called for likely mistakes, which are read as Compose reads them all the same. */
+  readonly warn: ReportLine
+  readonly warnUnset?: ReportLine
+}
+
+/** Parses Compose's syntax: `export`, quoted multi-line values, comments, `NAME: value`, and variables in values. */
+export function dotEnvText(text: string, { lookup, report, warn, warnUnset }: EnvRules): readonly EnvLine[] {
   const earlierVariables = new Map<string, string>()
   const result: EnvLine[] = []
-  const rules = { lookup: (name: string) => lookup(name, other => earlierVariables.get(other)) }
-  for (const { name, value, isLiteral, line } of statements(text, report)) {
+  for (const { name, value, isLiteral, line, doubt } of statements(text, report)) {
+    if (doubt !== undefined) warn(line, doubt)
     // The warning omits the unset variable's name, which may really be the part of a password after a "$".
     const missing = (_: string, hasDefault: boolean): void => {
       if (!hasDefault)
@@ -52,11 +53,11 @@ export function dotEnvText(
           `the value of ${name} has a variable that is not set and counts as empty; single quotes keep a "$"`,
         )
     }
+    const rules = { lookup: (used: string) => lookup(used, other => earlierVariables.get(other), line), missing }
     try {
-      const filled = value === undefined || isLiteral ? value : interpolate(value, { ...rules, missing })
-      const plain = filled?.replaceAll(DOLLAR, '$')
-      result.push({ name, value: plain, line })
-      if (plain !== undefined) earlierVariables.set(name, plain)
+      const filled = value === undefined || isLiteral ? value : interpolate(value, rules)
+      if (name !== '') result.push({ name, value: filled, line })
+      if (filled !== undefined) earlierVariables.set(name, filled)
     } catch (error) {
       if (!(error instanceof VariableFault)) throw error
       report(line, error.message)
@@ -65,83 +66,96 @@ export function dotEnvText(
   return result
 }
 
-/** Placeholder for a literal dollar until variables are expanded. */
-const DOLLAR = '\u0000'
-interface Statement extends EnvLine {
+interface Value {
+  readonly value: string | undefined
   readonly isLiteral: boolean
+  /** A warning. It quotes no part of the value, which may be a password. */
+  readonly doubt?: string | undefined
 }
-const BEGIN = /[^\S\n]*(?:export[^\S\n]+)?([\w.[\]-]*)[^\S\n]*(?:([=:])[^\S\n]*|(?=\n|#|$))/y
-const UNQUOTED = /[^\n]*/y
-const REST = /[^\S\n]*(?:#[^\n]*)?(?=\n|$)/y
 
-function* statements(text: string, report: ReportLine): Generator<Statement> {
-  let at = 0
-  let line = 1
-  const take = (pattern: RegExp): RegExpExecArray | null => {
+const BLANKS = /[\t\v\f\r \x85\xa0]*/y
+const GAP = /[\s\x85]+|#[^\n]*/y
+const EXPORT = /export(?=[\t\n\f\r ])/y
+/** A name without a value may have a comment, which Compose refuses. */
+const NAME = /[^=:#\n]*/y
+const NOT_IN_NAME = /[^\p{L}\p{N}_.[\]\t\v\f\r\x85\xa0-]/u
+const SEPARATOR = /[=:]/y
+const REST_OF_LINE = /[^\n]*/y
+const AFTER_QUOTE = 'something follows the closing quote'
+
+/** Another statement may follow a closing quote on the same line. */
+function* statements(text: string, report: ReportLine): Generator<EnvLine & Value> {
+  let [at, line, quoteEndLine] = [0, 1, 0]
+  const advance = (part: string): string => {
+    at += part.length
+    line += part.split('\n').length - 1
+    return part
+  }
+  const take = (pattern: RegExp): string => {
     pattern.lastIndex = at
-    const match = pattern.exec(text)
-    if (match === null) return null
-    at += match[0].length
-    return match
+    return advance(pattern.exec(text)?.[0] ?? '')
   }
   while (at < text.length) {
-    const start = line
-    if (take(REST) === null) {
-      const begin = take(BEGIN)
-      if (begin === null || begin[1] === '') report(line, 'this is no line of the form NAME=value')
-      else if (begin[2] === undefined) yield { name: begin[1] ?? '', value: undefined, isLiteral: true, line: start }
-      else {
-        const value = valueAt(text, at)
-        if (value === undefined) {
-          report(line, `the quote behind ${begin[1] ?? ''} is not closed`)
-          return
-        }
-        at = value.end
-        line += text.slice(value.start, at).split('\n').length - 1
-        yield { name: begin[1] ?? '', value: value.text, isLiteral: value.isLiteral, line: start }
-      }
-      if (take(REST) === null) {
-        if (begin !== null && begin[1] !== '') report(line, 'something follows the closing quote')
-        take(UNQUOTED)
-      }
-    }
-    at++
-    line++
+    if (take(GAP) !== '') continue
+    if (take(EXPORT) !== '') take(BLANKS)
+    const [start, name, hasValue] = [line, trimEnd(take(NAME)), take(SEPARATOR) !== '']
+    take(BLANKS)
+    if (NOT_IN_NAME.test(name)) {
+      report(start, start === quoteEndLine ? AFTER_QUOTE : 'this is no line of the form NAME=value')
+      take(REST_OF_LINE)
+    } else if (!hasValue) {
+      const doubt = start === quoteEndLine ? `${AFTER_QUOTE}, and is no part of the value` : undefined
+      yield { name, line: start, value: undefined, isLiteral: true, doubt }
+    } else if (text[at] === '"' || text[at] === "'") {
+      const quoted = advance(quotedAt(text, at))
+      if (quoted === '') return report(start, `the quote behind ${name} is not closed`)
+      quoteEndLine = line
+      yield { name, line: start, ...quotedValue(name, quoted) }
+    } else yield { name, line: start, ...unquotedValue(name, take(REST_OF_LINE)) }
   }
 }
 
-interface Value {
-  readonly text: string
-  readonly isLiteral: boolean
-  readonly start: number
-  readonly end: number
-}
-
-function valueAt(text: string, start: number): Value | undefined {
-  const quote = text[start]
-  if (quote !== '"' && quote !== "'") {
-    UNQUOTED.lastIndex = start
-    const whole = UNQUOTED.exec(text)?.[0] ?? ''
-    const value = whole.replace(/(^|\s)#.*$/, '').trimEnd()
-    return { text: value, isLiteral: false, start, end: start + whole.length }
-  }
+/** The text from a quote to its closing one, with both; empty if there is none. */
+function quotedAt(text: string, start: number): string {
   for (let at = start + 1; at < text.length; at++) {
     if (text[at] === '\\') at++
-    else if (text[at] === quote) {
-      const inside = text.slice(start + 1, at)
-      const value = quote === '"' ? unescaped(inside) : inside.replaceAll("\\'", "'")
-      return { text: value, isLiteral: quote === "'", start, end: at + 1 }
-    }
+    else if (text[at] === text[start]) return text.slice(start, at + 1)
   }
-  return undefined
+  return ''
+}
+
+/** A comment begins only at a "#" that follows the value and a space. */
+function unquotedValue(name: string, rest: string): Value {
+  const value = trimEnd(rest.split(' #', 1)[0] ?? '')
+  const doubt = /(^|\s)#/.test(value)
+    ? `the "#" in the value of ${name} begins no comment, as in Compose; ` +
+      'put the value in quotes, or the comment on a line of its own'
+    : undefined
+  return { value, isLiteral: false, doubt }
 }
 
 const ESCAPES: Readonly<Record<string, string>> = {
   ...{ n: '\n', r: '\r', t: '\t', a: '\u0007', b: '\b', f: '\f', v: '\v' },
-  ...{ '\\': '\\', '"': '"', "'": "'", $: DOLLAR },
+  ...{ '\\': '\\', '"': '"', $: '$$' },
 }
-function unescaped(text: string): string {
-  return text.replace(/\\(0[0-7]{1,3}|[^])/g, (whole, code: string) =>
-    code.length > 1 ? String.fromCharCode(parseInt(code, 8)) : (ESCAPES[code] ?? whole),
-  )
+
+function quotedValue(name: string, quoted: string): Value {
+  const inside = quoted.slice(1, -1)
+  if (quoted.startsWith("'")) return { value: inside.replaceAll("\\'", "'"), isLiteral: true }
+  let doubt: string | undefined
+  const value = inside.replace(/\\(0\d{0,3}|[^])/g, (whole, code: string) => {
+    if (/^0[0-3][0-7]{2}$/.test(code)) return String.fromCharCode(parseInt(code, 8))
+    if (code === "'") doubt = `the value of ${name} keeps the backslash before ', as in Compose; remove it`
+    if (!code.startsWith('0')) return ESCAPES[code] ?? whole
+    doubt = `the value of ${name} has \\0 without three octal digits, and loses the 0, as in Compose; write \\0012 or \\\\0`
+    return `\\${code.slice(1)}`
+  })
+  return { value, isLiteral: false, doubt }
+}
+
+/** Go's white space differs from JavaScript's. */
+function trimEnd(text: string): string {
+  let end = text.length
+  while (end > 0 && /\p{White_Space}/u.test(text[end - 1] ?? '')) end--
+  return text.slice(0, end)
 }

@@ -1,7 +1,7 @@
 import type { Named } from '../model-parts.ts'
 import type { Budget } from './budget.ts'
 import type { Decrypted } from './decrypted.ts'
-import { dotEnvText, rawEnvText, sizeOfEnvText, type EnvLine } from './env-text.ts'
+import { dotEnvText, rawEnvText, sizeOfEnvText, type EnvLine, type EnvRules } from './env-text.ts'
 import type { Faults } from './faults.ts'
 import type { EnvFileSource, ServiceSource } from './keys/service-keys.ts'
 import type { TextFiles } from './text-files.ts'
@@ -31,8 +31,8 @@ export function withEnvFiles(
     budget.spend({ values: 1, bytes: text.length }, 'environment files', start)
     const lookup = (name: string, earlierVariables: Lookup): string | undefined =>
       budget.spendOnVariable(environment[name] ?? earlierVariables(name) ?? result[name], start)
-    const warn = warnUnsetIn(start.file, faults)
-    const lines = decrypted.lines(path, text, faults, (plain, report) => dotEnvText(plain, lookup, report, warn))
+    const rules = { lookup, ...warningsIn(start.file, faults) }
+    const lines = decrypted.lines(path, text, faults, (plain, report) => dotEnvText(plain, { ...rules, report }))
     for (const { name, value } of lines) {
       const found = value ?? environment[name]
       if (found !== undefined) added[name] = found
@@ -55,8 +55,9 @@ export function serviceEnvironment(
 ): Named<string | null> | undefined {
   if (service.env_file === undefined && service.environment === undefined) return undefined
   const members = new Map<string, string | null>()
+  const overriding: Lookup = name => clientEnv[name] ?? service.environment?.[name] ?? undefined
   for (const file of service.env_file ?? []) {
-    for (const { name, value } of envFileLines(file, clientEnv, members, dialect, sources)) {
+    for (const { name, value } of envFileLines(file, overriding, members, dialect, sources)) {
       const found = value ?? sources.budget.spendOnVariable(clientEnv[name])
       if (found !== undefined) members.set(name, found)
       else if (dialect === 'stack') members.set(name, null)
@@ -72,9 +73,10 @@ export function serviceEnvironment(
   )
 }
 
+/** @param overriding the variables that take precedence over those of the files, where a value refers to one */
 function envFileLines(
   file: EnvFileSource,
-  clientEnv: Environment,
+  overriding: Lookup,
   earlierVariables: ReadonlyMap<string, string | null>,
   dialect: 'stack' | 'compose',
   { files, faults, budget, decrypted }: EnvSources,
@@ -86,12 +88,18 @@ function envFileLines(
   return decrypted.lines(file.path, text, faults, (plain, report) => {
     if (dialect === 'stack') return warnOfLiteralSyntax(rawEnvText(plain, report), start.file, faults)
     if (file.format === 'raw') return rawEnvText(plain, report)
-    return dotEnvText(
-      plain,
-      (name, inFile) => budget.spendOnVariable(inFile(name) ?? earlierVariables.get(name) ?? clientEnv[name], start),
-      report,
-      warnUnsetIn(start.file, faults),
-    )
+    const warnings = warningsIn(start.file, faults)
+    const lookup: EnvRules['lookup'] = (name, inFile, line) => {
+      const [outer, own] = [overriding(name), inFile(name) ?? earlierVariables.get(name) ?? undefined]
+      if (outer !== undefined && own !== undefined && outer !== own)
+        warnings.warn(
+          line,
+          `$${name} is that of the shell, .env or "environment", as in Compose, and not that of the env_file; ` +
+            'rename one of them, or write the value out',
+        )
+      return budget.spendOnVariable(outer ?? own, start)
+    }
+    return dotEnvText(plain, { lookup, report, ...warnings })
   })
 }
 
@@ -115,6 +123,9 @@ const LITERAL_SYNTAX: readonly (readonly [pattern: RegExp, what: string])[] = [
   [/\$\{\w+\}/, 'variable'],
 ]
 
-function warnUnsetIn(file: string, faults: Faults): (line: number, message: string) => void {
-  return (line, message) => faults.warnUnset({ file, line, column: 1 }, [], message, 'env-file')
+function warningsIn(file: string, faults: Faults): Pick<EnvRules, 'warn' | 'warnUnset'> {
+  return {
+    warn: (line, message) => faults.warn({ file, line, column: 1 }, [], message),
+    warnUnset: (line, message) => faults.warnUnset({ file, line, column: 1 }, [], message, 'env-file'),
+  }
 }

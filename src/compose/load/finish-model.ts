@@ -101,7 +101,11 @@ function finishService(scope: LoadScope, name: string, service: ServiceSource, c
     const start = { file: files.displayPath(path), line: 1, column: 1 }
     budget.spend(sizeOfEnvText(text), 'label files', start)
     const lines = decrypted.lines(path, text, faults, (plain, report) =>
-      dotEnvText(plain, (label, earlierLabel) => budget.spendOnVariable(earlierLabel(label), start), report),
+      dotEnvText(plain, {
+        lookup: (label, earlierLabel) => budget.spendOnVariable(earlierLabel(label), start),
+        report,
+        warn: (line, message) => faults.warn({ ...start, line }, [], message),
+      }),
     )
     return lines.map(({ name: label, value }) => [label, value ?? ''] as const)
   })

@@ -1,11 +1,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { BYTES_MAX } from './budget.ts'
 import { dotEnvText, rawEnvText } from './env-text.ts'
 import { interpolate, interpolateLikeDocker } from './variables.ts'
 
 const HOST: Readonly<Record<string, string>> = { A: 'x', EMPTY: '', B: 'b' }
 const nested = (text: string): string => interpolate(text, { lookup: name => HOST[name] })
 const stock = (text: string): string => interpolateLikeDocker(text, { lookup: name => HOST[name] })
+
+function readEnv(text: string) {
+  const [faults, warnings] = [[] as string[], [] as string[]]
+  const lines = dotEnvText(text, {
+    lookup: (name, above) => above(name) ?? HOST[name],
+    report: (line, message) => void faults.push(`${line} ${message}`),
+    warn: (line, message) => void warnings.push(`${line} ${message}`),
+  })
+  return { lines, faults, warnings }
+}
 
 test('variables expand as in a shell', () => {
   assert.equal(
@@ -41,7 +52,6 @@ test('malformed and required but missing variables are errors', () => {
 })
 
 test("environment files support Compose's syntax", () => {
-  const faults: string[] = []
   const source = [
     '# first',
     'PLAIN=a b # comment',
@@ -56,14 +66,8 @@ test("environment files support Compose's syntax", () => {
     'BARE',
     'AFTER=$LINES!',
   ].join('\n')
-  const lines = dotEnvText(
-    source,
-    (name, above) => above(name) ?? HOST[name],
-    (line, message) => {
-      faults.push(`${line} ${message}`)
-    },
-  )
-  assert.deepEqual(faults, [])
+  const { lines, faults, warnings } = readEnv(source)
+  assert.deepEqual([faults, warnings], [[], []])
   assert.deepEqual(Object.fromEntries(lines.map(({ name, value }) => [name, value])), {
     PLAIN: 'a b',
     HASH: 'a#b',
@@ -77,18 +81,35 @@ test("environment files support Compose's syntax", () => {
     AFTER: 'one\n  two!',
   })
   assert.equal(lines.at(-1)?.line, 12)
-  const told: string[] = []
-  dotEnvText(
-    'A="1" 2\nB C=1\nD="1',
-    () => undefined,
-    (line, message) => {
-      told.push(`${line} ${message}`)
-    },
-  )
-  assert.deepEqual(
-    told.map(fault => Number(fault.split(' ')[0])),
-    [1, 2, 3],
-  )
+  assert.deepEqual(readEnv('A="1"!\nB C=1\nE F\nD="1').faults, [
+    '1 something follows the closing quote',
+    '2 this is no line of the form NAME=value',
+    '3 this is no line of the form NAME=value',
+    '4 the quote behind D is not closed',
+  ])
+})
+
+test('a likely mistake in an environment file is read as Compose reads it, with a warning for its line', () => {
+  for (const [line, value, warning] of [
+    ['V=#363636', '#363636', /^2 the "#" in the value of V begins no comment.*in quotes/],
+    ['V=#alerts # where errors go', '#alerts', /^2 the "#"/],
+    ['V= # fill this in', '# fill this in', /^2 the "#".*line of its own/],
+    ['V=a\t# note', 'a\t# note', /^2 the "#"/],
+    [String.raw`V="it\'s"`, String.raw`it\'s`, /^2 .*keeps the backslash.*remove it/],
+    [String.raw`V="a\012"`, String.raw`a\12`, /^2 .*without three octal digits/],
+    ['V="pass"word', 'pass', /^2 something follows the closing quote/],
+  ] as const) {
+    const { lines, faults, warnings } = readEnv(`# first\n${line}\n`)
+    assert.deepEqual([lines[0]?.value, faults], [value, []], line)
+    assert.match(warnings.join(), warning)
+  }
+  assert.deepEqual(readEnv('A="#363636"\nB="" # fill this in\nC # of the shell\nD').warnings, [])
+})
+
+test('an environment file of the largest size is read, whatever it consists of', () => {
+  const times = (text: string): string => text.repeat(BYTES_MAX / text.length)
+  for (const first of [times(' '), times('#\n'), `A=${times('a ')}`, `A="${times('a')}"`, `A='${times("\\'")}'`])
+    assert.equal(readEnv(`${first}\nB=1`).lines.at(-1)?.value, '1')
 })
 
 test('environment files of version 3 stacks are read literally', () => {
