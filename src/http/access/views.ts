@@ -42,8 +42,10 @@ const TASK_SPEC = keep('Resources RestartPolicy Placement ForceUpdate Runtime', 
   ContainerSpec: keep('Image TTY Secrets Configs', { Labels }),
 })
 const SERVICE_SPEC = keep('Name Mode UpdateConfig RollbackConfig EndpointSpec', { Labels, TaskTemplate: TASK_SPEC })
+const OUTCOME = keep('State StartedAt EndedAt Reason Service TaskID')
 
 export const SERVICE = keep(`${META} Endpoint UpdateStatus ServiceStatus JobStatus`, {
+  Rollout: OUTCOME,
   Spec: SERVICE_SPEC,
   PreviousSpec: SERVICE_SPEC,
 })
@@ -80,7 +82,7 @@ export const STACK = keep('Name Services Revision UpdatedAt RunningTasks Desired
     keep('Number CreatedAt Client Message RollbackTo Unconfirmed Unapproved Person Rotations IsRotation', {
       Commit: keep('ID Subject'),
       Origin: keep('Commit Subject Modified Person'),
-      Outcome: keep('State StartedAt EndedAt Reason Service TaskID'),
+      Outcome: OUTCOME,
     }),
   ),
 })

@@ -58,7 +58,7 @@ const ACTIONS: readonly Action[] = [
     words: 'services',
     tries: [
       ['shoal service ps bank_web', /bank_web\.1/],
-      ['GET /services', /bank_web/],
+      ['GET /services?status=1&rollout=1', /^(?=.*bank_web).*"Rollout"/s],
     ],
   },
   {
@@ -73,7 +73,7 @@ const ACTIONS: readonly Action[] = [
     row: 'viewer',
     words: 'events',
     tries: [
-      ['shoal events --since 1h --until 0s', /bank_web/],
+      ['shoal events --filter type=audit --since 1h --until 0s', /stack deploy bank/],
       ['GET /shoal/audit', /stack deploy/],
     ],
   },
@@ -198,7 +198,7 @@ before(async () => {
     const Token = (await admin(`dashboard invite ${role}-page --role ${role}`)).split('#')[1] ?? ''
     invitations.set(role, Token)
     const curl = ['curl', '-s', '--cacert', job.caPath, '-d', JSON.stringify({ Token }), `${ORIGIN}/shoal/session`]
-    keys.set(role, (JSON.parse(await job.run(0, curl)) as Session).Key ?? '')
+    keys.set(role, (JSON.parse(await job.run(0, curl)) as Session).Key)
   }
 })
 after(async () => {
@@ -216,7 +216,17 @@ async function attempt(role: ApiRole, line: string): Promise<{ readonly isOk: bo
   }
   const [path = '', body] = rest.map(word => word.replace('INVITATION', invitations.get(role) ?? token))
   const version = path.includes('VERSION') ? await admin('node inspect h2 -f {{.Version.Index}}') : ''
-  const curl = ['curl', '-sS', '--fail-with-body', '--cacert', job.caPath, '--oauth2-bearer', keys.get(role) ?? token]
+  // Over HTTP/2, the request after one that was refused before its body arrived sometimes gets a 502 from the ingress.
+  const curl = [
+    'curl',
+    '-sS',
+    '--http1.1',
+    '--fail-with-body',
+    '--cacert',
+    job.caPath,
+    '--oauth2-bearer',
+    keys.get(role) ?? token,
+  ]
   return job.attempt([
     ...curl,
     '-X',
