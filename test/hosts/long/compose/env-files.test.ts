@@ -100,5 +100,13 @@ test(`generated files have the values that Compose gives them, or both refuse th
   for (const [at, [text, variables]] of [...read].entries())
     assert.deepEqual({ ...variables }, theirs[at], JSON.stringify(text))
   for (const text of refused.slice(0, REFUSED_MAX))
-    assert.match(String(await readWithCompose([text])), /^failed to read .*0\.env/, JSON.stringify(text))
+    assert.match(JSON.stringify(await readWithCompose([text])), /^"failed to read .*0\.env/, JSON.stringify(text))
+})
+
+test("a variable of the shell that hides the file's own is named with its line", async () => {
+  using project = projectOf(['OUTER=of the file\nA=$OUTER\nEMPTY=\nB=$EMPTY\n'])
+  const options = { files: ['compose.yaml'], folder: project.path, environment: SHELL, dialect: 'compose' } as const
+  const { services, warnings } = await loadStack(options)
+  assert.equal(services['s0']?.environment?.['A'], SHELL.OUTER)
+  assert.match(warnings.join('\n'), /^0\.env:2:1: \$OUTER is that of the shell.*rename one of them.*$/)
 })
