@@ -44,7 +44,7 @@ const SECONDS_OFF = 30
 export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/access', {
     covers: 'src/features/access manager/control/deployer src/http/access src/dashboard/gate',
-    tests: 'team-access:25 deploy-tokens:90 oidc:30 behind-a-proxy:90 dashboard-ingress:110',
+    tests: 'team-access:25 roles:60 deploy-tokens:90 oidc:30 behind-a-proxy:90 dashboard-ingress:110',
     related: 'upgrade/team-access',
   }),
   row('long/alerts', {
@@ -154,7 +154,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
       changed-secrets:70 published-images:50 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
-      sidecars:90 service-groups:70 secret-variables:110
+      sidecars:90 service-groups:70 secret-variables:110 env-files:5
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-as-compose:240 up-faults:330`,
     related: 'upgrade/compose-meaning upgrade/services-with-data',
