@@ -72,6 +72,9 @@ since() { local tenths=$((($(date +%s%N) - began) / 100000000)); echo "$((tenths
 
 echo "starting $hosts hosts"
 "$lab" up $hosts
+# An installed package has other dependencies than a checkout. The links stay as long as the daemons that use them.
+own_path=$PATH
+[ ! -e tsconfig.json ] || PATH=$(bash deploy/setup/declared-path.sh "$LAB_DIR/programs")
 starting=()
 for i in $(seq $hosts); do "$lab" start "$i" & starting+=($!); done
 for job in "${starting[@]}"; do wait "$job"; done
@@ -131,4 +134,5 @@ done
 echo "the worker's log: $found"
 echo
 echo "ready in $(since) s"
+PATH=$own_path
 next_steps

@@ -20,7 +20,8 @@
 # LAB (default shoal) keeps several labs apart; state is in $LAB_DIR (default /var/lib/$LAB-lab), sockets are at
 # $LAB_DIR/hI/shoal.sock. DASHBOARD_PORT sets the port of the dashboard.
 set -euo pipefail
-PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
+# A PATH of one folder comes from declared-path.sh, and is complete.
+[[ $PATH != *:* && -x $PATH/ip ]] || PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 LAB=${LAB:-shoal}
 LAB_DIR=${LAB_DIR:-/var/lib/$LAB-lab}
 here=$(cd "$(dirname "$0")" && pwd)

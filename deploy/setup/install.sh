@@ -97,5 +97,7 @@ fi
 find_missing
 [ ${#missing[@]} = 0 ] || install_missing
 [ "$build" ] || exit 0
-node deploy/setup/build.mjs
+programs=$(mktemp -d)
+trap 'rm -rf "$programs"' EXIT
+PATH=$(bash deploy/setup/declared-path.sh "$programs") node deploy/setup/build.mjs
 case $level in test | peer) node dist/test/support/unpack-tools-main.js "$level" ;; esac

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { messageOf } from '../../../src/base/errors.ts'
 import { CI_MINUTES_MAX, planLanding } from './ci.ts'
-import { findLacks } from './needs.ts'
+import { findLacks, makeDeclaredPath } from './needs.ts'
 import { isPlan, PLANS } from './plans.ts'
 import { piecesOf } from './steps.ts'
 import { suitesOf } from './suites.ts'
@@ -70,6 +70,7 @@ async function run(plan: keyof typeof PLANS): Promise<boolean> {
     words,
     lacks: plan === 'test' ? findLacks() : [],
     isCi: !['', '0', 'false'].includes(process.env['CI'] ?? ''),
+    declaredPath: makeDeclaredPath(),
     sharesMachine: plan === 'test',
     concurrency: values.concurrency === undefined ? undefined : Number(values.concurrency),
     whole: plan === 'all' ? openWholeSuite() : undefined,

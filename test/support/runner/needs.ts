@@ -1,7 +1,8 @@
 /** What the files of `npm test` need of the machine. The run leaves out those that it cannot run, and says so. */
-import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, statfsSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { PROGRAMS } from '../../../src/base/host-needs.ts'
 import { MONITOR_PATH } from '../monitor-path.ts'
 import { TOUR } from './suites.ts'
@@ -23,6 +24,7 @@ const SIGNS = {
   devices: /'needs root.* make devices'/,
   monitor: /\/monitor-path\.ts/,
   openssl: /'openssl'|\/certificate-pair\.ts/,
+  getfattr: /\/changing-files\.ts/,
   zstd: /Sync\('zstd'/,
 }
 /** The type of overlayfs, which refuses the device files that mark deleted files in image layers. */
@@ -50,8 +52,19 @@ export function findLacks(): readonly Lack[] {
     ...unless(existsSync(MONITOR_PATH), 'Install gcc, make and libssl-dev.', shows(SIGNS.monitor)),
     ...unless(!required.includes('libnftables'), 'Install nftables.', file => file.startsWith(NFTABLES_FOLDER)),
     ...unless(has('openssl'), 'Install openssl.', shows(SIGNS.openssl)),
+    ...unless(has('getfattr'), 'Install attr.', shows(SIGNS.getfattr)),
     ...unless(has('zstd'), 'Install zstd.', shows(SIGNS.zstd)),
   ]
+}
+
+/** A PATH with only the programs that `npm start` declares. It lasts until this process exits. */
+export function makeDeclaredPath(): string {
+  if (process.platform !== 'linux') return process.env['PATH'] ?? ''
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-programs-'))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  // Some tests run programs as another user.
+  chmodSync(folder, 0o755)
+  return execFileSync('bash', ['deploy/setup/declared-path.sh', folder], { encoding: 'utf8' }).trim()
 }
 
 function hasRecentHaproxy(): boolean {

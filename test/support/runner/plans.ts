@@ -22,7 +22,8 @@ export interface Plan {
   readonly steps: readonly (readonly Step[])[]
 }
 
-const TEST = [['tour', 'few-seeds', 'unit']] as const
+export const STEPS_OF_NPM_TEST: readonly Step[] = ['tour', 'few-seeds', 'unit']
+const TEST = [STEPS_OF_NPM_TEST] as const
 const FULL = [...TEST, ['checks', 'contracts'], ['all-rounds'], ['simulation', 'end-to-end']] as const
 
 /** What `npm run suite -- NAME` runs. */

@@ -5,7 +5,7 @@ import { LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
 import { MARK, markedProcesses, takeDownLeftovers, type MarkedProcess } from './leftovers.ts'
 import { findWrongSeconds, longTestOf } from './long-tests.ts'
 import { describeLeftOut, type Lack } from './needs.ts'
-import type { Step } from './plans.ts'
+import { STEPS_OF_NPM_TEST, type Step } from './plans.ts'
 import { runFile } from './run-file.ts'
 import { runSuite, type Suite } from './run-suite.ts'
 import { checksOf, pieceOf, suiteOf, type Check } from './steps.ts'
@@ -40,6 +40,8 @@ interface TestRunOptions {
   /** Files that these affect are left out, which in CI is a failure. */
   readonly lacks: readonly Lack[]
   readonly isCi: boolean
+  /** The PATH for the steps of `npm test`, in every plan. */
+  readonly declaredPath: string
   /** Docker or the demo may be at work beside the run, so new mounts and namespaces need not be its leftovers. */
   readonly sharesMachine: boolean
   readonly whole: WholeSuite | undefined
@@ -104,10 +106,11 @@ export class TestRun {
   async #complete(step: Step): Promise<void> {
     if (this.#stopped.signal.aborted) return
     const suite = suiteOf(step, this.#suites)
-    if (suite !== undefined) await this.#completeSuite(suite)
+    const env: Suite['env'] = STEPS_OF_NPM_TEST.includes(step) ? { PATH: this.#options.declaredPath } : {}
+    if (suite !== undefined) await this.#completeSuite({ ...suite, env: { ...suite.env, ...env } })
     else if (step === 'chosen') await this.#completeChosen()
     else if (step === 'overflow') await this.#completeOverflow()
-    else await this.#completeChecks(checksOf(step))
+    else await this.#completeChecks(checksOf(step), env)
   }
 
   #isDue(piece: Piece): boolean {
@@ -122,14 +125,14 @@ export class TestRun {
     if (!this.#stopped.signal.aborted) this.#options.whole?.record.add(results)
   }
 
-  async #completeChecks(checks: readonly Check[]): Promise<void> {
+  async #completeChecks(checks: readonly Check[], env: Readonly<Record<string, string>>): Promise<void> {
     const { id, words } = this.#options
     const { signal } = this.#stopped
     for (const { name, file, command, seconds } of checks) {
       const isNamed = words.length === 0 || words.some(word => file.includes(word))
       if (signal.aborted || !isNamed || !this.#isDue({ name, file, seconds })) continue
       const beganMs = performance.now()
-      const outcome = await check(name, { env: { [MARK]: id }, signal }, ...command)
+      const outcome = await check(name, { env: { ...env, [MARK]: id }, signal }, ...command)
       this.#ran++
       this.#reportCheck(outcome)
       this.#record([{ name, file, seconds: (performance.now() - beganMs) / 1000, hasPassed: outcome.passed > 0 }])
