@@ -13,7 +13,10 @@ interface Server {
   /** The command line of its process. */
   readonly process?: string
   readonly hasData?: boolean
+  /** Absent: it is its slot's first task. */
   readonly byUpdate?: boolean
+  /** Set if its version has run well. */
+  readonly hungStarts?: number
   /** The address of its port. */
   readonly listens?: string
   readonly isConnected?: boolean
@@ -51,7 +54,8 @@ async function start(server: Server): Promise<string> {
       task: make('Task', {
         serviceAnnotations: { labels: { 'compose.service': 'app' } },
         spec: { container: { mounts: hasData ? [{ type: 'volume', source: 'data' }] : [] } },
-        restart: server.byUpdate ? { byUpdate: true } : undefined,
+        restart: server.byUpdate === undefined ? undefined : { byUpdate: server.byUpdate },
+        hungStarts: server.hungStarts,
       }),
       inspect,
       closedPorts: async () =>
@@ -119,4 +123,37 @@ test('a database does not serve during the setup script of its image, which may 
     assert.equal(await start({ ...inSetup, health }), 'working 0, overdue 600, healthy 700')
   for (const server of [{ command: 'app' }, { process: '/sbin/docker-init -- docker-entrypoint.sh mariadbd ' }])
     assert.equal(await start({ ...inSetup, health: 'healthy', ...server }), 'healthy 0')
+})
+
+const RESTART = { hungStarts: 0, byUpdate: false, hasData: false }
+
+test('in a version that has run well, an idle start is ended, also if it is connected or logs', async () => {
+  for (const server of [{}, { isConnected: true }, { bytesPerSecond: 4096 }, { listens: '0.0.0.0' }])
+    assert.equal(await start({ ...RESTART, ...server }), 'waiting 0, unhealthy 30')
+  assert.equal(await start({ hungStarts: 0, hasData: false }), 'waiting 0, unhealthy 30')
+  assert.equal(await start({ ...RESTART, hasData: true }), 'working 0, unhealthy 60')
+  assert.match(await start({ ...RESTART, health: 'starting' }), /, healthy 700$/)
+})
+
+test('each hung start doubles the time of the next, up to the progress timeout', async () => {
+  assert.match(await start({ ...RESTART, hungStarts: 2 }), / unhealthy 120$/)
+  assert.match(await start({ ...RESTART, hungStarts: 2000 }), / unhealthy 600$/)
+  assert.match(await start({ ...RESTART, bytesPerSecond: 1e6 }), / unhealthy 600$/)
+})
+
+test("a forced restart or a rollback has its update's time", async () => {
+  assert.equal(await start({ ...RESTART, byUpdate: true }), 'waiting 0, unhealthy 60')
+  assert.equal(await start({ ...RESTART, byUpdate: true, isConnected: true }), 'waiting 0, unhealthy 600')
+})
+
+test("a recovery and a new replica's import are not ended while they work, and may pause", async () => {
+  for (const server of [{ command: 'mariadbd', byUpdate: false }, {}]) {
+    assert.equal(await start({ ...server, hungStarts: 0, bytesPerSecond: 10 }), 'working 0, healthy 700')
+    assert.equal(await start({ ...server, hungStarts: 0 }), 'working 0, overdue 60, unhealthy 600')
+  }
+  assert.equal(await start({ ...RESTART, hasData: true, bytesPerSecond: 20_000 }), 'working 0, healthy 700')
+})
+
+test('a restart that only logs to its volume is ended after the progress timeout', async () => {
+  assert.match(await start({ ...RESTART, hasData: true, bytesPerSecond: 10 }), /^working 0, unhealthy 6[56]0$/)
 })

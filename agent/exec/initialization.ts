@@ -1,7 +1,7 @@
 /**
  * The start of a replica of `shoal up`, until it first serves. Its health check does not end it, because a migration or
  * an import that is cut short leaves data that the next start takes for complete. The node reports whether it makes
- * progress, and the managers decide.
+ * progress, and the managers decide. Only a start that hangs in a version that has run well is ended by the node.
  */
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
@@ -12,17 +12,21 @@ import { serverIn } from '../engine/container/database-guard.ts'
 import type { Activity, ReadActivity } from '../engine/container/process-activity.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import { isLoopback, type TcpSockets } from '../engine/container/tcp-sockets.ts'
-import { verdictOf } from './container-health.ts'
+import { verdictOf, type Verdict } from './container-health.ts'
 import { exposedPorts, isOnLoopback, lookIntervalMs, type ClosedPorts } from './port-check.ts'
 
 /** Interval of activity samples. Also delays the first report, so that a quick start costs the managers no write. */
 const SAMPLE_MS = 2_000
 /** How long an unhealthy container may be idle. */
 const IDLE_MS = 60_000
+/** How long it may be idle in a version that has run well. Each hung start doubles it, so that a slow one ends too. */
+const HANG_MS = 30_000
 /** The share of the listen timeout for a server that has its port on loopback, and so is hardly still starting. */
 const LOOPBACK_SHARE = 1 / 4
 /** I/O bytes per sample from which a server counts as busy: more than serving and logging a health check takes. */
 const BUSY_BYTES = { disk: 2 ** 19, all: 2 ** 23 }
+/** Disk bytes per sample that a few lines in a log file may take. */
+const LOG_BYTES_MAX = 2 ** 15
 /** The scripts of the official images and of Bitnami's, which create the data with a temporary server. */
 const SETUP_SCRIPT = /^\S*sh \S*(docker-entrypoint|\/setup)\.sh /
 
@@ -49,8 +53,8 @@ type Obstacle =
   | { readonly kind: 'health-check' | 'database-setup' | 'database-start' }
   | { readonly kind: 'ports' | 'ports-on-loopback'; readonly closed: ClosedPorts }
 
-/** Waits until the container serves or has ended. */
-export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<'healthy' | 'ended'> {
+/** Waits until the container serves, has ended, or hangs (`unhealthy`). */
+export async function awaitInitialization(start: Initialization, signal: AbortSignal): Promise<Verdict> {
   const { task, clock } = start
   const beganMs = clock.monotonicMs()
   const work = new WorkWatch(start)
@@ -67,7 +71,9 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
     if (isWaived(task, obstacle, waitedMs, work)) return 'healthy'
     if (!isSampleDue) continue
     const closed = 'closed' in obstacle ? obstacle.closed : undefined
-    await start.report({ initializing: judge(task, container, obstacle, waitedMs, work), closed }, container)
+    const initializing = judge(task, container, obstacle, waitedMs, work)
+    if (hangs(task, container, initializing, work)) return 'unhealthy'
+    await start.report({ initializing, closed }, container)
   }
 }
 
@@ -130,8 +136,7 @@ function judge(
   work: WorkWatch,
 ): boolean | undefined {
   // A setup script may pause, but must not hang.
-  if (obstacle.kind === 'database-setup')
-    return work.idleMs < (updateLabelsOf(task.serviceAnnotations).progressTimeoutMs || Infinity)
+  if (obstacle.kind === 'database-setup') return work.idleMs < progressTimeoutMs(task)
   // A connection explains idleness, as during a long SQL statement, but not that a server listens in the wrong place.
   const listensElsewhere = 'closed' in obstacle && obstacle.closed.listeners.length > 0
   const quietMs = listensElsewhere ? work.idleMs : Math.min(work.idleMs, work.unconnectedMs)
@@ -143,9 +148,34 @@ function judge(
   return work.isOnData ? true : undefined
 }
 
+/** Whether a start of a version that has run well is given up. No deployment may be there to replace it. */
+function hangs(
+  task: Task,
+  container: ContainerInspectResponse,
+  initializing: boolean | undefined,
+  work: WorkWatch,
+): boolean {
+  if (task.hungStarts === undefined || verdictOf(container) !== 'unhealthy' || initializing === true) return false
+  if (mayImportOrRecover(task, container)) return work.idleMs >= progressTimeoutMs(task)
+  // A restart or a rollback is an update, which a shorter limit than its own would fail.
+  const isIdle = task.restart?.byUpdate ? initializing === false : work.idleMs >= HANG_MS * 2 ** task.hungStarts
+  return isIdle || work.ageMs >= progressTimeoutMs(task)
+}
+
+/** Whether the task has data, and is a database or its slot's first task. Both may pause for long in their work. */
+function mayImportOrRecover(task: Task, container: ContainerInspectResponse): boolean {
+  const isDatabase = serverIn(container, task.spec?.container) !== undefined
+  return isStatefulReplica(task) && (isDatabase || task.restart === undefined)
+}
+
+function progressTimeoutMs(task: Task): number {
+  return updateLabelsOf(task.serviceAnnotations).progressTimeoutMs || Infinity
+}
+
 /** Samples what a container's processes do. Its start counts as work. */
 class WorkWatch {
   readonly #start: Initialization
+  readonly #beganMs: number
   #activity: Activity = new Map()
   #sampledAtMs: number
   #busyAtMs: number
@@ -154,12 +184,16 @@ class WorkWatch {
 
   constructor(start: Initialization) {
     this.#start = start
-    this.#sampledAtMs = this.#busyAtMs = start.clock.monotonicMs()
+    this.#beganMs = this.#sampledAtMs = this.#busyAtMs = start.clock.monotonicMs()
     this.#onDataAtMs = isStatefulReplica(start.task) ? this.#busyAtMs : -Infinity
   }
 
   get isSampleDue(): boolean {
     return this.#start.clock.monotonicMs() - this.#sampledAtMs >= SAMPLE_MS
+  }
+
+  get ageMs(): number {
+    return this.#sampledAtMs - this.#beganMs
   }
 
   get idleMs(): number {
@@ -176,18 +210,26 @@ class WorkWatch {
     return this.#sampledAtMs - this.#onDataAtMs < IDLE_MS
   }
 
-  async sample({ Id = '', State }: ContainerInspectResponse): Promise<void> {
+  async sample(container: ContainerInspectResponse): Promise<void> {
+    const { Id = '', State } = container
     const { task, clock, readSockets, readActivity } = this.#start
     const [before, { listeners, isConnected }] = [this.#activity, await readSockets(State?.Pid ?? 0)]
     this.#activity = await readActivity(Id)
     const nowMs = (this.#sampledAtMs = clock.monotonicMs())
     if (isConnected) this.#connectedAtMs = nowMs
-    // A server that listens also writes logs and statistics. Before that, any write to its data counts.
-    const diskBytes = listeners.length === 0 && isStatefulReplica(task) ? 1 : BUSY_BYTES.disk
+    // A server that listens also writes logs and statistics.
+    const diskBytes = listeners.length === 0 && isStatefulReplica(task) ? this.#leastWork(container) : BUSY_BYTES.disk
     if (grown(before, this.#activity, 'all') < BUSY_BYTES.all && grown(before, this.#activity, 'disk') < diskBytes)
       return
     this.#busyAtMs = nowMs
     if (isConnected || isStatefulReplica(task)) this.#onDataAtMs = nowMs
+  }
+
+  /** Any write to its data counts, until a restart is so late that a log of its retries is the likelier cause. */
+  #leastWork(container: ContainerInspectResponse): number {
+    const { task } = this.#start
+    const isLate = task.hungStarts !== undefined && this.ageMs >= progressTimeoutMs(task)
+    return isLate && !mayImportOrRecover(task, container) ? LOG_BYTES_MAX : 1
   }
 }
 

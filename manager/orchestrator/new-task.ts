@@ -1,5 +1,7 @@
 import type { Cluster, Service, Task, TaskRestart, TaskState } from '../../src/api/generated/objects.ts'
 import type { UpdateOrder } from '../../src/api/generated/specs.ts'
+import { hasRunWell } from '../../src/api/swarm/last-good.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { taskName } from '../../src/api/swarm/task-name.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
@@ -15,6 +17,8 @@ export interface NewTask {
   readonly nowMs: number
   readonly restart?: TaskRestart
   readonly jobIteration?: number
+  /** How many starts of the slot have hung in a row. */
+  readonly hungStarts?: number
 }
 
 /** Creates a task with a copy of the service's template, which later updates of the service do not change. */
@@ -28,6 +32,7 @@ export function newTask({
   nowMs,
   restart,
   jobIteration,
+  hungStarts = 0,
 }: NewTask): Task {
   const spec = service.spec
   const serviceName = spec?.annotations?.name ?? ''
@@ -58,7 +63,14 @@ export function newTask({
     ...(logDriver !== undefined && { logDriver }),
     ...(restart !== undefined && { restart }),
     ...(jobIteration !== undefined && { jobIteration }),
+    ...(replacesHungStarts(service) && { hungStarts }),
   }
+}
+
+/** Whether a health check may end a task's start. Without restarts, that would only take away its last chance. */
+function replacesHungStarts(service: Service): boolean {
+  const { annotations, task } = service.spec ?? {}
+  return isComposeService(annotations) && task?.restart?.condition !== 'none' && hasRunWell(service)
 }
 
 /** Creates the successor of a task that still runs. `why` is the reason for it. */

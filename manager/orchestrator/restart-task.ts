@@ -7,6 +7,7 @@ import {
 } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isJobMode, isTaskLive, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasHung } from '../store/verdict.ts'
 import { hasLostOwner, mustFollowGroup } from './follow-group.ts'
 import { newTask, successorByUpdate } from './new-task.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'
@@ -75,6 +76,7 @@ export function restartTask(plan: ServicePlan, slot: Slot, { task, reason, isSuc
       slot: task.slot,
       nodeId: slot.nodeId,
       desiredState: 'ready',
+      hungStarts: hasHung(task) ? (task.hungStarts ?? 0) + 1 : 0,
       restart: {
         predecessorId: task.id,
         notBeforeMs: plan.nowMs + (isMoved ? 0 : restartPolicyOf(task.spec?.restart).delayMs),

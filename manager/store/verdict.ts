@@ -5,6 +5,7 @@
 import type { Service, Task, TaskStatus, TaskVerdict } from '../../src/api/generated/objects.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
+import { exitIn } from '../../src/api/swarm/status-messages.ts'
 import {
   hasEndedByItself,
   isTaskHealthy,
@@ -60,6 +61,12 @@ export function withStatus(task: Task, status: TaskStatus): Task {
 /** Whether the task has ended by itself, or has turned unhealthy. */
 export function hasBrokenDown(task: Task): boolean {
   return hasEndedByItself(task) || (stateOf(task) === 'running' && !isTaskHealthy(task))
+}
+
+/** Whether the task's node has given up its start, in a version that has run well. */
+export function hasHung(task: Task): boolean {
+  const isUnhealthy = exitIn(task.status?.err ?? '')?.isUnhealthy === true
+  return task.hungStarts !== undefined && isUnhealthy && servingSinceMs(task) === undefined
 }
 
 /** How long a task that has broken down had served. */

@@ -13,6 +13,7 @@ import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
+import { hasHung } from '../store/verdict.ts'
 import { endedMs, isLooping, isRecovering, lastEnded, type CrashSeries } from './crash-history.ts'
 import {
   HOUR_MS,
@@ -91,11 +92,16 @@ function crashLoop(
       ],
       ...(disk?.level === 'full' && { effect: 'Services that fail there' }),
       taskId: last.id,
-      title: `Service ${subject.name} ${stateOf(last) === 'rejected' ? 'cannot start' : 'keeps crashing'}`,
+      title: `Service ${subject.name} ${describeLoop(last)}`,
       figure,
       ...explainFailure(context.view, last),
     },
   ]
+}
+
+function describeLoop(last: Task): string {
+  if (stateOf(last) === 'rejected') return 'cannot start'
+  return hasHung(last) ? 'keeps failing its health check' : 'keeps crashing'
 }
 
 function stoppedTaskFindings(context: DetectionContext, summary: ServiceTaskSummary): readonly Finding[] {

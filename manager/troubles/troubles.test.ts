@@ -6,6 +6,7 @@ import { CONTROL_RPC, TROUBLES_RPC } from '../../src/api/generated/methods.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import type { Trouble } from '../../src/api/generated/troubles.ts'
 import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
+import { nonZeroExit, UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { MemorySwarm } from '../../test/support/memory-swarm.ts'
 
 const STEP_MS = 2_000
@@ -70,6 +71,21 @@ test('a crash loop is one steady trouble, also under the next leader, and ends b
   await swarm.killManager(swarm.leader() ?? '')
   await swarm.clock.advance(10_000)
   assert.match((await troubles(swarm))[0]?.cause ?? '', /^1 of 3 managers are up as seen from here, and 2 are needed/)
+})
+
+test('starts that hang in a version that has run well are counted, and are not called crashes', async () => {
+  await using swarm = await start(1, 1)
+  const counts = new Set<number | undefined>()
+  swarm.script = ({ restart, hungStarts }) => {
+    counts.add(hungStarts)
+    const hang = { startMs: 30_000, startError: nonZeroExit(143, UNHEALTHY) }
+    return restart === undefined ? { runMs: 20_000, exitCode: 1 } : hang
+  }
+  const annotations = { name: 'web', labels: { [COMPOSE_SERVICE_LABEL]: 'web' } }
+  await swarm.during(() => swarm.createService(spec('web', 1, { annotations })))
+  const titles = await titlesDuring(swarm, 110_000)
+  assert.equal(titles.at(-1), 'Service web keeps failing its health check: 0 of 1 replicas serving')
+  assert.deepEqual([...counts], [undefined, 0, 1, 2])
 })
 
 test('a crash loop ends as soon as the replicas of another version serve', async () => {

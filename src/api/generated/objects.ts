@@ -482,6 +482,8 @@ export interface Task {
   readonly servingSinceMs?: number
   /** written once; read it with verdictOf() */
   readonly verdict?: TaskVerdict
+  /** Of a replica of `shoal up` whose version has run well: how many starts of its slot have hung in a row before it. Absent: its health check does not end its start. */
+  readonly hungStarts?: number
 }
 
 export type TaskVerdict = 'open' | 'passed' | 'failed'

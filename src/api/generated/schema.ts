@@ -9110,6 +9110,11 @@ export const SCHEMA = {
          "oneof": [
           "verdict"
          ]
+        },
+        "_hungStarts": {
+         "oneof": [
+          "hungStarts"
+         ]
         }
        },
        "fields": {
@@ -9248,6 +9253,13 @@ export const SCHEMA = {
         "verdict": {
          "type": "TaskVerdict",
          "id": 25,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "hungStarts": {
+         "type": "uint32",
+         "id": 26,
          "options": {
           "proto3_optional": true
          }

@@ -28,6 +28,13 @@ export function canReturnToLastGood(service: Service): boolean {
   return good !== undefined && !haveSameTasks(good, service.spec)
 }
 
+/** Whether the tasks of the service's spec have run well. A forced restart starts the same version again. */
+export function hasRunWell(service: Service): boolean {
+  const good = lastGoodOf(service)
+  const unforced = (spec: ServiceSpec | undefined) => spec?.task && { ...spec, task: { ...spec.task, forceUpdate: 0 } }
+  return good === undefined || (good.spec !== undefined && haveSameTasks(unforced(good.spec), unforced(service.spec)))
+}
+
 /** The service with its last good spec and its present number of replicas; undefined if there is none to return to. */
 export function withLastGoodSpec(service: Service): Service | undefined {
   const lastGood = lastGoodOf(service)

@@ -2,7 +2,7 @@
 export type Behaviour =
   /**
    * Serves until it is stopped. A `slow` image takes long to become healthy, one that `imports` works on its data
-   * meanwhile, and a `lingering` one takes long to stop.
+   * meanwhile, one that `hangs` does so at a restart, and a `lingering` one takes long to stop.
    */
   | { readonly kind: 'app' }
   /** Exits after some time, with status 1 or 0. */

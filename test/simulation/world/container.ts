@@ -49,6 +49,11 @@ export class Container {
   get isImporting(): boolean {
     return this.state === 'started' && this.image.startsWith('imports')
   }
+  /** Whether it has restarted while its database was away, and waits for ever. The next start finds the database. */
+  get isHanging(): boolean {
+    const { restart, hungStarts } = this.task
+    return this.state === 'started' && this.image.startsWith('hangs') && restart?.byUpdate === false && hungStarts === 0
+  }
   /** How long it has been healthy, or was. Undefined if it never was. */
   get servedMs(): number | undefined {
     return this.#healthyAtMs === undefined ? undefined : (this.#servedUntilMs ?? this.#world.nowMs) - this.#healthyAtMs
@@ -60,7 +65,7 @@ export class Container {
     if (behaviour.kind === 'crashes' || behaviour.kind === 'exits')
       this.#after(behaviour.afterMs, () => this.exit(behaviour.kind === 'crashes' ? 1 : 0))
     if (behaviour.kind === 'unhealthy') this.#after(UNHEALTHY_MS, () => this.#become('unhealthy'))
-    else if (['stuck', 'idles', 'unreachable'].includes(behaviour.kind)) return
+    else if (['stuck', 'idles', 'unreachable'].includes(behaviour.kind) || this.isHanging) return
     else if (this.isImporting) this.#after(IMPORT_MS, () => this.#become('healthy'))
     else if (this.image.startsWith('slow')) this.#after(SLOW_START_MS, () => this.#become('healthy'))
     else if (this.task.spec?.container?.healthcheck === undefined) this.#become('healthy')

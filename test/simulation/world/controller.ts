@@ -64,7 +64,7 @@ export class SimController implements Controller {
       for (const hooks of this.#hooks) await hooks.admit?.(this.#task, container, signal)
       container.start()
     }
-    if (container.isImporting || container.behaviour.kind === 'idles')
+    if (container.isImporting || container.isHanging || container.behaviour.kind === 'idles')
       await this.#reportStart(container, clients, signal)
     if (container.behaviour.kind === 'unreachable') await this.#failUnreachable(container, signal)
     await this.#until(() => container.state !== 'started', signal)
@@ -130,13 +130,14 @@ export class SimController implements Controller {
     return container
   }
 
-  /** As under `shoal up`, where no health check kills a container that has not been healthy yet. */
+  /** As under `shoal up`, where a health check ends a start only if it is idle, in a version that has run well. */
   async #reportStart(container: Container, clients: TaskClients, signal: AbortSignal): Promise<void> {
     const healthOutput = 'not ready'
     if (await this.#staysStarted(container, SAMPLE_MS, signal))
       await clients.reportStart?.({ initializing: true, healthOutput })
-    if (!container.isImporting && (await this.#staysStarted(container, IDLE_MS, signal)))
-      await clients.reportStart?.({ initializing: false, healthOutput })
+    if (container.isImporting || !(await this.#staysStarted(container, IDLE_MS, signal))) return
+    if (this.#task.hungStarts !== undefined) await this.#failUnhealthy(container)
+    await clients.reportStart?.({ initializing: false, healthOutput })
   }
 
   /** Stories give such a version only to services with a published port or a route. */

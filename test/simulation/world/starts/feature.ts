@@ -1,4 +1,4 @@
-/** A server under `shoal up` whose versions start slowly, never become healthy, or cannot be reached. */
+/** A server under `shoal up` whose versions start slowly, hang at a restart, never become healthy, or cannot be reached. */
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { ServiceModel } from '../../../../src/compose/model-service.ts'
 import { ignoreFailure } from '../commands.ts'
@@ -27,7 +27,7 @@ interface Version {
 }
 
 const UP = 'up of a version that may not start'
-const IMAGES = ['app', 'app', 'imports', 'imports', 'idles', 'idles', 'unreachable', 'unreachable'] as const
+const IMAGES = ['app', 'hangs', 'imports', 'imports', 'idles', 'idles', 'unreachable', 'unreachable'] as const
 const ROUTE = { 'shoal.http': 'clinic.example.test', 'shoal.http.port': '80', 'shoal.http.tls': 'off' }
 
 export const STARTS: WorldFeature<StartObserver> = {
@@ -81,7 +81,7 @@ function drawVersion(draft: Draft): Version {
   const { dice } = draft
   const last = draft.steps.findLast(({ kind }) => kind === UP)?.args as Version | undefined
   return {
-    image: `${last === undefined && dice.chance(0.7) ? 'app' : dice.pick(IMAGES)}:${draft.next()}`,
+    image: `${last === undefined && dice.chance(0.7) ? 'hangs' : dice.pick(IMAGES)}:${draft.next()}`,
     layout: last?.layout ?? {
       replicas: dice.pick([1, 1, 2, 3]),
       order: dice.pick(['start-first', 'stop-first'] as const),

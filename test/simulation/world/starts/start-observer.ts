@@ -21,6 +21,7 @@ const FAILED_MS = 6 * 60_000
 /**
  * Checks that nothing but a user stops a container that works on its data, and that a version which never serves
  * fails, is rolled back, and is not returned to. StopObserver checks that it replaces no last good task.
+ * A health check may end the start of a replacement once its version has succeeded, and never in one that cannot serve.
  */
 export class StartObserver implements Observer {
   /** Commands follow each other. */
@@ -46,9 +47,10 @@ export class StartObserver implements Observer {
     await command().finally(() => (this.#isUndoing = false))
   }
 
-  onContainer({ task, image }: Container, event: ContainerEvent): void {
+  onContainer({ task, image, isHanging }: Container, event: ContainerEvent): void {
     if (event !== 'started' || task.serviceAnnotations?.name !== NAME) return
     this.#world.count(`a start of ${image.split(':')[0]}`)
+    if (isHanging) this.#world.count('a restart that hangs')
     this.#startedAtMs.set(task.id, this.#world.nowMs)
     if (!this.#triedAtMs.has(image)) this.#triedAtMs.set(image, this.#world.nowMs)
   }
@@ -59,6 +61,7 @@ export class StartObserver implements Observer {
     for (const change of changes) {
       if (change.kind === 'task' && change.old && isTaskDesired(change.old) && !isTaskDesired(change.object))
         this.#onStop(view, change.object)
+      if (change.kind === 'task' && change.action === 'create') this.#onCreate(view, change.object)
       if (change.kind !== 'service' || change.object.spec?.annotations?.name !== NAME) continue
       const image = imageOf(change.object.spec)
       const isReturn = image !== imageOf(change.old?.spec) && (this.#isUndoing || image !== this.#wanted)
@@ -97,6 +100,15 @@ export class StartObserver implements Observer {
     if (isRollback && !this.#isUndoing) return
     this.#wanted = imageOf(last.services[0])
     this.#isRollbackDue = this.#hasSucceeded
+  }
+
+  #onCreate(view: StoreView, { serviceAnnotations, spec, hungStarts }: Task): void {
+    if (serviceAnnotations?.name !== NAME) return
+    const image = spec?.container?.image ?? ''
+    const last = view.get('stack', STACK)?.revisions.at(-1)
+    const hasSucceeded = last?.outcome?.state === 'succeeded' && imageOf(last.services[0]) === image
+    if (hungStarts === undefined && hasSucceeded) this.#violate(`a hung start of ${image} would not be replaced`)
+    if (hungStarts !== undefined && !isGoodImage(image)) this.#violate(`${image} counts as having run well`)
   }
 
   #onStop(view: StoreView, task: Task): void {
