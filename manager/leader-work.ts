@@ -4,6 +4,7 @@ import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import { Allocator } from './allocator/allocator.ts'
 import { Autoscaler } from './autoscale/autoscaler.ts'
+import { noteDockerLinks } from './control/link-order.ts'
 import { CsiController, type CsiAccess } from './csi/csi-controller.ts'
 import { PublicationReconciler } from './csi/publication-reconciler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
@@ -18,6 +19,7 @@ import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
 import { TaskReaper } from './orchestrator/task-reaper.ts'
 import { AddressObserver } from './stack/address-observer.ts'
 import { StackReconciler } from './stack/stack-reconciler.ts'
+import type { ObjectStore } from './store/object-store.ts'
 import type { Reconciler } from './store/reconciler.ts'
 import { NO_INVENTORIES, type VolumeInventories } from './store/volume-inventories.ts'
 import { TaskAccessBroker } from './task-access/task-access-broker.ts'
@@ -54,12 +56,14 @@ export class LeaderWork implements AsyncDisposable {
   readonly taskAccessBroker: TaskAccessBroker
   /** The volumes that nodes have reported, which decide about placements. */
   readonly inventories: VolumeInventories
+  readonly #store: ObjectStore
   readonly #ofFeatures: ReadonlyMap<ManagerFeature, FeatureWork | undefined>
   /** All but the dispatcher, in the order of their start. */
   readonly #services: readonly LeaderService[]
 
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, joinToken, csi, features } = components
+    this.#store = store
     this.#ofFeatures = new Map(features.map(feature => [feature, feature.lead?.(components)]))
     components.troubleMonitor?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
@@ -104,6 +108,7 @@ export class LeaderWork implements AsyncDisposable {
   }
 
   async start(): Promise<void> {
+    await noteDockerLinks(this.#store)
     await this.dispatcher.start()
     for (const service of this.#services) service.start()
   }

@@ -3,6 +3,7 @@ import type { NextImages, Node, Task } from '../../src/api/generated/objects.ts'
 import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
+import { taskName } from '../../src/api/swarm/task-name.ts'
 import { secretVariablesOf } from '../../src/api/swarm/secret-variables.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { ErrorCode } from '../../src/base/error-code.ts'
@@ -13,6 +14,7 @@ import { DatabaseInUse, serverIn } from '../engine/container/database-guard.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import { NO_SOCKETS } from '../engine/container/tcp-sockets.ts'
 import type { CreateContainerRequest, Engine } from '../engine/engine.ts'
+import { COMPOSE_LINKS_LABEL } from '../network/container-networks.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
@@ -231,7 +233,7 @@ export class ContainerController implements Controller {
   ): Promise<void> {
     const { engine, node } = this.#around
     try {
-      const request = containerRequest(this.#task, taskContext(this.#task, node()), files)
+      const request = containerRequest(await this.#withLinksOfPredecessor(), taskContext(this.#task, node()), files)
       await engine.containers.create(this.#adjust({ ...request, secretEnv }))
     } catch (error) {
       // An earlier attempt has already created this task's container.
@@ -247,6 +249,15 @@ export class ContainerController implements Controller {
         )
       throw error
     }
+  }
+
+  /** A leader before 0.6.0 does not say how interfaces are named, so a restart keeps the names of its predecessor. */
+  async #withLinksOfPredecessor(): Promise<Task> {
+    const task = this.#task
+    if (task.composeLinks !== undefined || !isComposeReplica(task) || task.restart?.byUpdate !== false) return task
+    const [id, serviceName] = [task.restart.predecessorId, task.serviceAnnotations?.name ?? '']
+    const before = await this.#find(taskName({ ...task, id, serviceName }), id)
+    return before === undefined ? task : { ...task, composeLinks: COMPOSE_LINKS_LABEL in (before.Config?.Labels ?? {}) }
   }
 
   /** A task and a one-off task of its slot take turns, or the guard for one writer could admit both. */
@@ -317,11 +328,11 @@ export class ContainerController implements Controller {
     }
   }
 
-  /** Finds this task's container by name, if its label confirms that it belongs to the task. */
-  async #find(): Promise<ContainerInspectResponse | undefined> {
+  /** Finds a task's container by name, if its label confirms that it belongs to the task. */
+  async #find(name = this.#name, taskId = this.#task.id): Promise<ContainerInspectResponse | undefined> {
     try {
-      const container = await this.#around.engine.containers.inspect(this.#name)
-      return container.Config?.Labels?.['com.docker.swarm.task.id'] === this.#task.id ? container : undefined
+      const container = await this.#around.engine.containers.inspect(name)
+      return container.Config?.Labels?.['com.docker.swarm.task.id'] === taskId ? container : undefined
     } catch (error) {
       if (hasCode(error, 'no-such-container')) return undefined
       throw error

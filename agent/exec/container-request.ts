@@ -86,7 +86,7 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
       ...composeLabels(task),
       ...ownLabels(task, spec),
       ...writerLabel(task, spec),
-      ...(isComposeService(task.serviceAnnotations) && { [COMPOSE_LINKS_LABEL]: 'true' }),
+      ...((task.composeLinks ?? isComposeService(task.serviceAnnotations)) && { [COMPOSE_LINKS_LABEL]: 'true' }),
       ...systemLabels(task),
     },
     ...(spec.command.length > 0 ? { Entrypoint: entrypointOf(task, spec) } : {}),

@@ -299,6 +299,8 @@ export interface Service {
   readonly previousSpecFailed?: boolean
   /** of its creation or its last change; absent: that was before version 0.4.0 */
   readonly rollout?: Outcome
+  /** digest of the version that keeps the interface names of 0.4.0 */
+  readonly dockerLinksVersion?: string
   /** default of shoal.http.verify; absent: it had such routes before version 0.4.0 */
   readonly verifiesTls?: boolean
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
@@ -484,6 +486,8 @@ export interface Task {
   readonly verdict?: TaskVerdict
   /** Of a replica of `shoal up` whose version has run well: how many starts of its slot have hung in a row before it. Absent: its health check does not end its start. */
   readonly hungStarts?: number
+  /** Of a task of `shoal up`: whether its interfaces are named as under Compose. Absent: its leader was before 0.6.0. */
+  readonly composeLinks?: boolean
 }
 
 export type TaskVerdict = 'open' | 'passed' | 'failed'

@@ -8609,6 +8609,11 @@ export const SCHEMA = {
           "previousSpecFailed"
          ]
         },
+        "_dockerLinksVersion": {
+         "oneof": [
+          "dockerLinksVersion"
+         ]
+        },
         "_verifiesTls": {
          "oneof": [
           "verifiesTls"
@@ -8710,6 +8715,13 @@ export const SCHEMA = {
         "rollout": {
          "type": "Outcome",
          "id": 18
+        },
+        "dockerLinksVersion": {
+         "type": "string",
+         "id": 19,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "verifiesTls": {
          "type": "bool",
@@ -9115,6 +9127,11 @@ export const SCHEMA = {
          "oneof": [
           "hungStarts"
          ]
+        },
+        "_composeLinks": {
+         "oneof": [
+          "composeLinks"
+         ]
         }
        },
        "fields": {
@@ -9260,6 +9277,13 @@ export const SCHEMA = {
         "hungStarts": {
          "type": "uint32",
          "id": 26,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "composeLinks": {
+         "type": "bool",
+         "id": 27,
          "options": {
           "proto3_optional": true
          }
