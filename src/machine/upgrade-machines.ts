@@ -1,6 +1,7 @@
 import type { Node } from '../api/engine/swarm-json.ts'
 import { withUnfinishedNote } from '../base/unfinished.ts'
 import { VERSION } from '../base/version.ts'
+import { downgradeProblems, versionOfPackage } from './check-downgrade.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS, connectToManager } from './cluster.ts'
 import { KnownMachines, loginOf, type KnownMachine } from './known-machines.ts'
 import { machineProblem, onAll, throwIfProblems, waitFor, type MachineDeps } from './machine-deps.ts'
@@ -32,7 +33,7 @@ export function isNewer(version: string, other: string): boolean {
 /** Installs the package node by node, and stops at the first that does not become ready. Containers keep running. */
 export async function upgradeMachines(
   machines: readonly KnownMachine[],
-  packageFiles: readonly string[],
+  { packageFiles, isForced }: { readonly packageFiles: readonly string[]; readonly isForced: boolean },
   deps: MachineDeps,
 ): Promise<void> {
   const known = new KnownMachines(deps.environment)
@@ -51,7 +52,13 @@ export async function upgradeMachines(
         ),
     )
     const order = upgradeOrder(members, nodes)
-    await preparePackages(order, (await manager?.api().get('/swarm'))?.ID, packages, deps)
+    const checked = await onAll(order, async machine => ({
+      machine,
+      facts: await checkMachine(machine, packages, deps),
+    }))
+    if (manager !== undefined && packages.hasExplicitFiles && !isForced)
+      await refuseBreakingDowngrade(checked, manager, packages, deps)
+    await buildPackages(checked, (await manager?.api().get('/swarm'))?.ID, packages, deps)
     const upgradeAll = async (): Promise<void> => {
       for (const [at, machine] of order.entries())
         await withUnfinishedNote(
@@ -76,20 +83,45 @@ function announcesRestarts({ Description }: Node): boolean {
   return !isNewer(ANNOUNCES_RESTARTS, Description?.Engine?.EngineVersion ?? '')
 }
 
-/**
- * Checks all machines, and builds missing packages. Builds on a manager where possible, so that managers never run code
- * that a worker built.
- */
-async function preparePackages(
-  order: readonly KnownMachine[],
+interface CheckedMachine {
+  readonly machine: KnownMachine
+  readonly facts: HostFacts
+}
+
+/** @throws ShoalError `machine-problems` if a package is too old for a service of the cluster */
+async function refuseBreakingDowngrade(
+  checked: readonly CheckedMachine[],
+  manager: SshHost,
+  packages: Packages,
+  deps: MachineDeps,
+): Promise<void> {
+  const versions = new Map<string, string>()
+  const versionFor = async ({ machine, facts: { architecture, family = 'apt' } }: CheckedMachine): Promise<string> => {
+    const file = await packages.fileFor(architecture, family)
+    if (!versions.has(file)) {
+      await using host = await SshHost.open(loginOf(machine), deps)
+      versions.set(file, await versionOfPackage(host, family, file))
+    }
+    return versions.get(file) ?? ''
+  }
+  const problems = await downgradeProblems(
+    manager.api(),
+    checked.map(each => ({
+      nodeId: each.machine.NodeID ?? '',
+      from: each.facts.shoalVersion,
+      to: () => versionFor(each),
+    })),
+  )
+  if (problems.length > 0) throwIfProblems([...problems, 'To go back anyway, add --force'])
+}
+
+/** Builds missing packages, on a manager where possible, so that managers never run code that a worker built. */
+async function buildPackages(
+  checked: readonly CheckedMachine[],
   clusterId: string | undefined,
   packages: Packages,
   deps: MachineDeps,
 ): Promise<void> {
-  const checked = await onAll(order, async machine => ({
-    machine,
-    facts: await checkMachine(machine, packages, deps),
-  }))
   const lastOfEachKind = new Map(checked.map(each => [`${each.facts.family} ${each.facts.architecture}`, each]))
   for (const { machine, facts } of lastOfEachKind.values()) {
     await using host = await SshHost.open(loginOf(machine), deps)

@@ -67,8 +67,9 @@ export const MACHINE_UPGRADE = command({
   usage: '[OPTIONS] [MACHINE|CLUSTER...]',
   examples: ['shoal machine upgrade', 'shoal machine upgrade --package ./shoal.deb puffin'],
   words: [0],
-  flags: { package: PACKAGE_FLAG },
+  flags: { package: PACKAGE_FLAG, force: toggle('Install an older package that cannot start all services') },
   run: async (context, { words, flags }) => {
-    await upgradeMachines(namedOrAllMachines(context, words), flags.package, machineDeps(context))
+    const options = { packageFiles: flags.package, isForced: flags.force }
+    await upgradeMachines(namedOrAllMachines(context, words), options, machineDeps(context))
   },
 })
