@@ -157,7 +157,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       sidecars:90 service-groups:70 secret-variables:110
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-as-compose:240 up-faults:330`,
-    related: 'upgrade/compose-meaning upgrade/services-with-data',
+    related: 'upgrade/compose-meaning upgrade/services-with-data upgrade/restarts',
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
@@ -235,7 +235,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
-      running-update:120 cluster-backups:70
+      running-update:120 restarts:100 cluster-backups:70
       services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
