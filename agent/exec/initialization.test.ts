@@ -130,7 +130,8 @@ const RESTART = { hungStarts: 0, byUpdate: false, hasData: false }
 test('in a version that has run well, an idle start is ended, also if it is connected or logs', async () => {
   for (const server of [{}, { isConnected: true }, { bytesPerSecond: 4096 }, { listens: '0.0.0.0' }])
     assert.equal(await start({ ...RESTART, ...server }), 'waiting 0, unhealthy 30')
-  assert.equal(await start({ hungStarts: 0, hasData: false }), 'waiting 0, unhealthy 30')
+  assert.equal(await start({ hungStarts: 0, hasData: false }), 'waiting 0, unhealthy 60')
+  assert.equal(await start({ hungStarts: 0, hasData: false, isConnected: true }), 'waiting 0, unhealthy 600')
   assert.equal(await start({ ...RESTART, hasData: true }), 'working 0, unhealthy 60')
   assert.match(await start({ ...RESTART, health: 'starting' }), /, healthy 700$/)
 })

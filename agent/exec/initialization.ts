@@ -157,8 +157,9 @@ function hangs(
 ): boolean {
   if (task.hungStarts === undefined || verdictOf(container) !== 'unhealthy' || initializing === true) return false
   if (mayImportOrRecover(task, container)) return work.idleMs >= progressTimeoutMs(task)
-  // A restart or a rollback is an update, which a shorter limit than its own would fail.
-  const isIdle = task.restart?.byUpdate ? initializing === false : work.idleMs >= HANG_MS * 2 ** task.hungStarts
+  // An update has its own limit. So has a slot's first task, which may migrate: its version may have had no replica yet.
+  const isRestart = task.restart?.byUpdate === false
+  const isIdle = isRestart ? work.idleMs >= HANG_MS * 2 ** task.hungStarts : initializing === false
   return isIdle || work.ageMs >= progressTimeoutMs(task)
 }
 
