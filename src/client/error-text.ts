@@ -21,6 +21,7 @@ const TEXTS = {
   unhealthy: /unhealthy|keeps failing its health check|health check keeps failing/,
   startFailed: /^starting container failed/,
   ulimitRefused: /setrlimit `RLIMIT_(\w+)`/,
+  volumesUnknown: /whose volumes are not known yet/,
   volumeLeftBehind: /left behind/,
   buildCanceled: /context canceled$/,
   buildExitCode: /did not complete successfully: exit code: (\d+)/,

@@ -6,6 +6,7 @@ import { FOLDER, NOTHING_SENT } from '../../api/engine/sent-files.ts'
 import type { NewVolume, StackChange, StackPlan } from '../../api/engine/stack-json.ts'
 import { poll } from '../../base/async/poll.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
+import { hasText } from '../../client/error-text.ts'
 import { nameOf, placeText } from '../../compose/convert/scope.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { packTar } from '../../system/tar.ts'
@@ -16,6 +17,7 @@ import { isOutdated, notSent, OUTDATED_CLUSTER, routeOf, sendChanges, type Folde
 
 /** Timeout for a node to report a filled volume to the leader, which normally takes under a second. */
 const REPORT_TIMEOUT_MS = 30_000
+const FIRST_REPORT_TIMEOUT_MS = 10_000
 const POLL_MS = 200
 
 export interface VolumeFill extends FolderState {
@@ -82,7 +84,7 @@ export async function fillVolumes(
   fills: readonly VolumeFill[],
   planAgain: () => Promise<StackPlan>,
 ): Promise<void> {
-  let plan: StackPlan | undefined
+  let plan = fills.some(({ volume }) => volume.NodeID === '') ? await planOnceKnown(context, planAgain) : undefined
   for (const fill of fills) {
     const { folder, volume } = fill
     // Use the latest plan: a filled volume pins its service to a node, and so the service's other volumes too.
@@ -112,6 +114,20 @@ export async function fillVolumes(
     plan = await poll(planOnceReported, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_TIMEOUT_MS })
     if (plan === undefined) throw notSent(folder, `node ${host} has not reported the volume to the leader`)
   }
+}
+
+/** Just after a join or an election, no task with a volume has a place, since the leader lacks the nodes' reports. */
+async function planOnceKnown(
+  { clock, signal }: CliContext,
+  planAgain: () => Promise<StackPlan>,
+): Promise<StackPlan | undefined> {
+  const attempt = async (): Promise<StackPlan | undefined> => {
+    const plan = await planAgain()
+    return plan.Changes.some(({ Problems = [] }) => Problems.some(text => hasText(text, 'volumesUnknown')))
+      ? undefined
+      : plan
+  }
+  return poll(attempt, { clock, signal, intervalMs: POLL_MS, timeoutMs: FIRST_REPORT_TIMEOUT_MS })
 }
 
 /** Records the files of a new volume as sent. @returns false if its node or the manager is too old for that */
