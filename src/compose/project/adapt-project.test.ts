@@ -522,7 +522,7 @@ test('a folder is a read-only copy for tasks that cannot share a node', async ()
   assert.equal(await resultOf({ web: placed('node.role==manager'), other: placed('node.role!=worker') }), 'volume ')
   assert.match(
     await resultOf({ web: service({ scale: 2 }) }),
-    /^volume .*compose.yaml:1.*replicas share a node.*add :ro/,
+    /^volume .*compose.yaml:1.*replicas that mount it share a node.*add :ro/,
   )
   for (const volume of ['./conf:/etc/app:rw', './uploads:/uploads'])
     assert.match(await resultOf({ web: service(apart, volume) }), /^volume .*which the file does not allow.*add :ro/)

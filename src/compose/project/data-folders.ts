@@ -144,7 +144,7 @@ function warnOfOneNode(model: StackModel, folder: string, uses: readonly Relativ
   if (!isImpossible && users.every(({ service }) => isSingleReplica(service))) return
   const effect = isImpossible
     ? 'its tasks have to share a node, which the file does not allow'
-    : 'its replicas share a node'
+    : 'the replicas that mount it share a node'
   for (const { name, at, mount } of users.filter(use => use.mount.read_only !== true))
     reporterAt(model, faults, ['services', name, 'volumes', at]).warn(
       [],
