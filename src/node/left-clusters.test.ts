@@ -73,11 +73,11 @@ test('a state that was brought back gets a whole week again, and a renamed one s
   assert.deepEqual([existsSync(again), existsSync(renamed)], [true, true])
 })
 
-test('a hundred short-lived clusters leave three folders, and do not displace a real one', t => {
+test('a hundred short-lived clusters leave ten folders, and displace no real one', t => {
   const { leave, dataFolder } = setUp(t)
-  leave('trial', 1000)
-  leave('shop', WEEK_MS)
-  for (let round = 1; round <= 100; round++) leave(`test-${round}`, 60_000 + round * 1000)
-  const names = readdirSync(dataFolder).map(name => readFileSync(join(dataFolder, name, 'name'), 'utf8'))
-  assert.deepEqual(names.sort(), ['shop', 'test-100', 'test-99'])
+  const real = Array.from({ length: 12 }, (_, at) => leave('shop', 2 * HOUR_MS + at * 1000))
+  const trial = leave('trial', HOUR_MS / 2)
+  for (let round = 1; round <= 100; round++) leave(`test-${round}`, round * 1000)
+  assert.ok([...real, trial].every(path => existsSync(path)))
+  assert.equal(readdirSync(dataFolder).length, real.length + 10)
 })

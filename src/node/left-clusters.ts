@@ -10,7 +10,7 @@ const AGE_FILE = 'hours-kept.json'
 const HOUR_MS = 3_600_000
 const KEPT_HOURS = 7 * 24
 /** Bounds the disk use of a script that creates and leaves clusters in a loop. */
-const KEPT_MAX = 3
+const SHORT_LIVED_MAX = 10
 
 type Parts = Pick<SwarmNodeParts, 'dataFolder' | 'clock' | 'logger'>
 
@@ -26,14 +26,14 @@ export class LeftClusters {
   setAside(folder: string): string {
     const { dataFolder, clock, logger } = this.#parts
     const path = join(dataFolder, PREFIX + new Date(clock.nowMs()).toISOString())
-    const earlier = this.#names()
+    const shortLived = this.#names().filter(name => this.#lifetimeMs(name) < HOUR_MS)
     // A folder that was brought back still has its age.
     rmSync(join(folder, AGE_FILE), { force: true })
     renameSync(folder, path)
     logger.warn('the state of the cluster is set aside for a week', { path })
-    // The longest-lived clusters stay, so that a script's short-lived ones never displace a real one.
-    earlier.sort((a, b) => this.#lifetimeMs(b) - this.#lifetimeMs(a))
-    for (const name of earlier.slice(KEPT_MAX - 1)) this.#delete(name)
+    // The longest-lived stay, so that a script's clusters do not displace one that somebody has just set up.
+    shortLived.sort((a, b) => this.#lifetimeMs(b) - this.#lifetimeMs(a))
+    for (const name of shortLived.slice(SHORT_LIVED_MAX - 1)) this.#delete(name)
     return path
   }
 
