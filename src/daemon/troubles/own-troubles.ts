@@ -6,6 +6,7 @@ import { RESTART_TO_LOAD } from '../../api/swarm/swarm-state-error.ts'
 import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
+import { MANAGER_RECOVERY_HINT } from '../../base/manager-recovery-hint.ts'
 
 const RESTARTS_MIN = 3
 /** Shorter runs count as a crash loop. A container that runs this long is restarted without a delay. */
@@ -46,14 +47,17 @@ export function ownTroubles(
 }
 
 function disconnected(node: TroubleSubject, { reason, kind }: NonNullable<HostState['disconnection']>): TroubleDraft {
+  // A cause is shortened, and half of these steps would be the wrong advice.
+  const steps = reason.includes(MANAGER_RECOVERY_HINT) ? `${MANAGER_RECOVERY_HINT}.` : undefined
+  const cause = safeError(reason.replace(MANAGER_RECOVERY_HINT, '').trimEnd())
   return {
     kind: 'node-disconnected',
     key: node.id || node.name,
     subject: node,
     isCritical: true,
     title: `Node ${node.name} ${DISCONNECTIONS[kind].state}`,
-    cause: safeError(reason) + (kind === 'not-loaded' ? '' : ' Its containers keep running, but it gets no changes.'),
-    remedy: DISCONNECTIONS[kind].remedy,
+    cause: cause + (kind === 'not-loaded' ? '' : ' Its containers keep running, but it gets no changes.'),
+    remedy: steps ?? DISCONNECTIONS[kind].remedy,
   }
 }
 

@@ -1,5 +1,6 @@
 import type { ContactAnswer } from '../../api/generated/control.ts'
 import { MANAGER_ADMIN_RPC } from '../../api/generated/methods.ts'
+import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { parseJoinToken } from '../../ca/join-token.ts'
 import { splitPemCertificates } from '../../ca/pem.ts'
@@ -12,6 +13,8 @@ import { stopManager, type OwnMembership } from './own-membership.ts'
 
 /** An unreachable host is detected after three seconds. */
 const MEET_TIMEOUT_MS = 10_000
+const REFUSAL_TIMEOUT_MS = 10_000
+const POLL_MS = 100
 
 /** Handles address changes of this host and of its cluster's managers. */
 export class AddressChanges {
@@ -101,7 +104,11 @@ export class AddressChanges {
           throw new ShoalError('invalid-argument', 'bad-address', 'at least 1 RemoteAddr is required to join')
         await fetchRoot(address, token, own.parts.clock)
         own.remember({ ...membership.state, managers: addresses.map(addr => ({ nodeId: '', addr })) })
-        await membership.agent.useManagers(addresses)
+        const { agent } = membership
+        await agent.useManagers(addresses)
+        // The refusal may be that of other managers, at the old address. If it lasts, this node was removed.
+        const patience = { clock: own.parts.clock, intervalMs: POLL_MS, timeoutMs: REFUSAL_TIMEOUT_MS }
+        if (!(await poll(() => agent.isConnected || agent.refusal === '', patience))) throw swarmStateError('member')
         await own.untilJoined()
       },
       { inside: true },

@@ -117,6 +117,19 @@ test('the last manager sets its state aside when it leaves, and the manual bring
   await untilServing()
 })
 
+test('a removed worker is told to leave before it joins again', { skip }, async () => {
+  const joining = ['swarm', 'join', '--token', await lab.ok(1, 'swarm', 'join-token', '-q', 'worker'), '10.99.0.1:2377']
+  await lab.ok(2, ...joining)
+  await lab.ok(1, 'node', 'rm', '--force', 'h2')
+  await eventually(
+    'h2 is refused',
+    WAIT_MS,
+    async () => (await lab.ok(2, 'info', '-f', '{{.Swarm.Error}}')) || undefined,
+  )
+  assert.match((await lab.docker(2, ...joining)).stderr, /already part of a swarm\. Use "docker swarm leave"/)
+  await lab.ok(2, 'swarm', 'leave')
+})
+
 test('a worker, and a manager whose cluster goes on, keep nothing when they leave', { skip }, async () => {
   const joinAs = async (role: string): Promise<string> =>
     lab.ok(2, 'swarm', 'join', '--token', await lab.ok(1, 'swarm', 'join-token', '-q', role), '10.99.0.1:2377')
