@@ -130,6 +130,19 @@ test('a port of the host, a log driver and the time zone keep no deployer from a
   )
 })
 
+test('the time zone keeps no deployer from a config, and a refused change names the admin', async () => {
+  const { deploy, scriptOfAgent } = await createWorld()
+  const zone = { type: 'bind', source: '/etc/localtime', target: '/etc/localtime', readOnly: true } as const
+  const agent = (more = {}) => agentWith({ ...reading('config'), mounts: [zone], ...more })
+  await deploy(content('config', 'one', agent()), ADMIN)
+  await deploy(content('config', 'two', agent()))
+  assert.equal(scriptOfAgent(), 'two')
+  assert.match(
+    await refusalOf(() => deploy(content('config', 'two', agent({ args: ['sh'] })))),
+    /only an admin can deploy a change/,
+  )
+})
+
 test("a value that another stack's service reads may change, unless that service reaches the host", async () => {
   const { deploy } = await createWorld()
   const bank = (mounts: Draft<ContainerSpec['mounts']>) => ({

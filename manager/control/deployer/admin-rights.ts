@@ -42,7 +42,10 @@ export function volumeWriteFault(
           .filter(spec => mountsOf(spec).some(isSame))
           .map(containerPart)
   const reader = findReader(ownership, specsWithVolume, visited)
-  return reader && `${reader}; an admin can allow that by giving the reader ${ownership.sharingLabelText}`
+  return (
+    reader &&
+    `${reader}; an admin can allow that by deploying the reader with ${ownership.sharingLabelText} in deploy.labels`
+  )
 }
 
 /** One message for each volume through which a deployer's service could change what such a service reads. */
@@ -91,7 +94,8 @@ export function activeSpecs(service: Service): readonly ServiceSpec[] {
 }
 
 /** The first setting of a spec that the deployer could not have deployed. */
-function rightOf(ownership: Ownership, spec: ServiceSpec, visited: Set<string>): string | undefined {
+function rightOf(ownership: Ownership, given: ServiceSpec, visited: Set<string>): string | undefined {
+  const spec = withoutTimeZone(given)
   const stack = stackOf(spec.annotations)
   // The secrets and volumes of another stack's service are its own, so only its access to the host counts.
   if (stack === undefined || !ownership.ownsStack(stack)) {
@@ -104,13 +108,19 @@ function rightOf(ownership: Ownership, spec: ServiceSpec, visited: Set<string>):
   return sharedVolumeFaults(ofStack, spec, visited).length > 0 ? 'it writes a volume of such a service' : undefined
 }
 
-/** The spec without ports, labels, log driver and time zone, which give a container no access to the host's data. */
+/** Many files mount the host's time zone, which gives a container nothing to protect. */
+function withoutTimeZone(spec: ServiceSpec): ServiceSpec {
+  if (spec.task?.container === undefined) return spec
+  const mounts = mountsOf(spec).filter(({ source, readOnly }) => !(readOnly && TIME_ZONE_FILES.includes(source)))
+  return { ...spec, task: { ...spec.task, container: { ...spec.task.container, mounts } } }
+}
+
+/** The spec without ports, labels and log driver, which give a container no access to the host's data. */
 function containerPart(spec: ServiceSpec): ServiceSpec {
   const stack = stackOf(spec.annotations)
-  const mounts = mountsOf(spec).filter(({ source, readOnly }) => !(readOnly && TIME_ZONE_FILES.includes(source)))
   return make('ServiceSpec', {
     annotations: { name: nameOf({ spec }), labels: stack === undefined ? {} : { [STACK_LABEL]: stack } },
-    task: { container: { ...spec.task?.container, labels: {}, mounts }, networks: attachmentsOf(spec) },
+    task: { container: { ...spec.task?.container, labels: {} }, networks: attachmentsOf(spec) },
   })
 }
 

@@ -25,6 +25,7 @@ const FIELDS = { service: SERVICE_FIELDS, network: NETWORK_FIELDS, secret: SECRE
 
 type Kind = keyof typeof FIELDS
 const FAULTS_SHOWN = 20
+const OF_ADMIN = 'it has that from an admin, so only an admin can deploy a change of its settings, image or folders'
 const REMEDY = 'Change the file, or move such services to a stack that an admin deploys.'
 
 interface Written {
@@ -131,8 +132,14 @@ function faultsOf(
   const own = [nameFault && `its name ${nameFault}`]
   if (kind === 'service') {
     const change = { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins }
+    const isAdmins = serviceFieldFaults(spec).some(fault => serviceFieldFaults(change.before ?? {}).includes(fault))
     return {
-      own: named([...own, ...serviceFieldFaults(spec), ...serviceFaults(ownership, change)]),
+      own: named([
+        ...own,
+        ...serviceFieldFaults(spec),
+        ...serviceFaults(ownership, change),
+        isAdmins ? OF_ADMIN : undefined,
+      ]),
       ofReaders: named([
         ...sharedVolumeFaults(ownership, change.spec),
         ...rollbackFaults(ownership, object as Service),

@@ -75,6 +75,7 @@ const ACTIONS: readonly Action[] = [
     tries: [
       ['shoal events --filter type=audit --since 1h --until 0s', /stack deploy bank/],
       ['GET /shoal/audit', /stack deploy/],
+      ['shoal stack history bank', /^1 .* succeeded/m],
     ],
   },
   { row: 'viewer', words: 'alerts', tries: [['shoal alert ls'], ['shoal alert history'], ['GET /shoal/alerts']] },
@@ -264,7 +265,7 @@ for (const action of ACTIONS)
       for (const [at, { isOk, output }] of (await Promise.all(others.map(role => attempt(role, line)))).entries()) {
         const what = `${others[at]}: ${line}\n${output}`
         if (isOk) assert.ok(state === undefined && expected?.test(output) === false, what)
-        else assert.match(output, /needs the role|not found|no.such|no access|is not deployed|error: 401/i, what)
+        else assert.match(output, /needs the role|not(hing)? found|no.such|no access|is not deployed|error: 401/i, what)
       }
       assert.equal(await stateNow(), before, `a refused role has changed something: ${line}`)
       // A change is made once, by the least role that may.

@@ -72,7 +72,7 @@ test('a data folder fills a volume on the node of its service, with its owner an
   save({ '.gitignore': 'data\n', 'data/base/rows': 'changed here\n' })
   assert.match(
     await sh(0, 'shoal up -q'),
-    /The cluster keeps the data of \.\/data \(volume shop_data-\w+\)[^]*is up to date/,
+    /The cluster keeps the data of \.\/data \(volume shop_data-\w+\)[^]*is up, without the changes of \.\/data/,
   )
   assert.equal(await sh(0, 'shoal compose exec db cat /data/base/rows'), 'old\n')
 })
