@@ -81,7 +81,7 @@ test('an image that Shoal has built for the stack is built again, and a pulled o
     Digest,
     Size: 0,
     Platform: '',
-    PushedAt: '',
+    PushedAt: '2026-01-01T00:00:00Z',
     Superseded: false,
     Managers: [],
   }
@@ -91,6 +91,9 @@ test('an image that Shoal has built for the stack is built again, and a pulled o
   for (const stored of [[], [image], [{ ...image, Stack: 'other' }]])
     assert.equal(await isBuilt({ running, stored }), false)
   assert.equal(await isBuilt({ running: deployedAs('acme/app:next'), stored: built }), false)
+  const stored = [...built, { ...image, Stack: 'shop', Tag: 'next', Digest: 'other', PushedAt: '2026-01-02T00:00:00Z' }]
+  assert.equal(await isBuilt({ running, stored }), false, 'after going back to a tag')
+  assert.equal(await isBuilt({ running, stored, others: { job: { image: 'acme/app:next', build: '.' } } }), true)
 })
 
 test('an image is built if it has no name, or if the deployment depends on its build', async () => {

@@ -16,7 +16,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 import { describeImage } from '../registry/describe-image.ts'
 import { registryAuth } from '../registry/pull-image.ts'
 import { convertBuilds, type StackBuild } from '../stack/convert-builds.ts'
-import { imageIn } from '../stack/pin-request.ts'
+import { imageIn, parseImage } from '../stack/pin-request.ts'
 import { withImageNames } from '../stack/project.ts'
 import type { PulledServices } from './pulled-services.ts'
 
@@ -66,7 +66,7 @@ export async function withExistingImages(
     if (pullPolicyOf(service, options) === 'build') return undefined
     const isBuildable = hasSources(build)
     if (isBuildable && (!options.followsPullPolicy || needsBuild(candidate, model, builds, options))) return undefined
-    if (isBuildable && isOwnBuild(stack, candidate, options)) return undefined
+    if (isBuildable && isOwnBuild(stack, candidate, builds, options)) return undefined
     if (!(await exists(context, candidate, options))) return undefined
     if (isBuildable) options.onUnbuilt?.(build.image)
     return isBuildable ? 'add --build to build it' : 'its sources are missing'
@@ -117,24 +117,28 @@ function needsBuild(
 }
 
 /**
- * Whether the name stands for an earlier build of this stack, which nothing but another build can renew. A service that
- * goes back to an earlier tag keeps that tag's image.
+ * Whether the name stands for this stack's newest build, which nothing but another build can renew. A service that has
+ * gone back to an earlier tag keeps that tag's image.
  */
 function isOwnBuild(
   stack: string,
   { build, users }: Candidate,
+  builds: readonly StackBuild[],
   { running, stored = [] }: ExistingImageOptions,
 ): boolean {
   const own = stored.filter(({ Stack }) => Stack === stack)
   const deployed = running.filter(({ Spec }) => users.has(Spec?.Name ?? ''))
-  if (deployed.length === 0)
-    return own.some(
-      ({ Repository, Tag, Superseded }) => !Superseded && imageKey(`${Repository}:${Tag}`) === imageKey(build.image),
+  const isDeployed = ({ Digest }: PushedImageJson): boolean =>
+    deployed.some(({ Spec }) => Spec?.Labels?.[IMAGE_LABEL] === build.image && imageIn(Spec).digest === Digest)
+  const isNamed = ({ Repository, Tag, Superseded }: PushedImageJson): boolean =>
+    !Superseded && imageKey(`${Repository}:${Tag}`) === imageKey(build.image)
+  const tags = builds.map(({ image }) => parseImage(image).tag)
+  const hasLaterTag = (image: PushedImageJson): boolean =>
+    own.some(
+      ({ Repository, Tag, PushedAt }) =>
+        Repository === image.Repository && !tags.includes(Tag) && Date.parse(PushedAt) > Date.parse(image.PushedAt),
     )
-  return deployed.some(
-    ({ Spec }) =>
-      Spec?.Labels?.[IMAGE_LABEL] === build.image && own.some(({ Digest }) => Digest === imageIn(Spec).digest),
-  )
+  return own.some(image => (deployed.length > 0 ? isDeployed(image) : isNamed(image)) && !hasLaterTag(image))
 }
 
 function lacksHttpPort({ [HTTP_KEY]: http, ports = [], expose = [], deploy }: ServiceModel): boolean {
