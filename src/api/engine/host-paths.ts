@@ -4,9 +4,9 @@ export const HOST_PATHS_ROUTE = '/shoal/host-paths'
 export const HOST_PATHS_MAX = 100
 
 export interface HostPathState {
-  /** Not a folder without entries, such as a mount point whose disk is elsewhere. */
+  /** False for a folder with only folders, such as a mount point whose disk is elsewhere. */
   readonly HasFiles: boolean
-  /** Of the names and sizes in it, without those of subfolders' files. */
+  /** Of the names and sizes of all below it. */
   readonly Digest: string
 }
 

@@ -16,8 +16,10 @@ import { withConstraint, withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
 import { writtenSources } from './relative-mounts.ts'
+import { reporterAt } from './reporter.ts'
 import { withGroups } from './service-groups.ts'
 import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
+import { hostPathsOf } from './ties.ts'
 import { splitVolumesFrom, withInheritedMounts, type VolumesFrom } from './volumes-from.ts'
 import { foldersKeptAsCopies, isWritten, type DeployedCopies } from './written-mounts.ts'
 
@@ -116,7 +118,17 @@ function place(
   const tied = withoutHostPaths(model, readers)
   const grouped = withGroups(tied, withHostNodes(tied, hostNodes, { faults, mayChange }), options, faults)
   const placed = mapServices(grouped.model, (service, name) => {
-    const constraints = readers.get(name)?.map(node => `node.hostname!=${node}`)
+    const excluded = readers.get(name)
+    if (excluded?.length) {
+      const paths = hostPathsOf(model.services[name] ?? {})
+        .map(({ path }) => path)
+        .join(', ')
+      reporterAt(model, faults, ['services', name, 'volumes']).warn(
+        [],
+        `the service stays off ${excluded.join(', ')}, where the files of ${paths} are missing or differ`,
+      )
+    }
+    const constraints = excluded?.map(node => `node.hostname!=${node}`)
     return (
       constraints?.reduce<ServiceModel>(withConstraint, { ...service, volumes: model.services[name]?.volumes }) ??
       service

@@ -25,7 +25,7 @@ const NODE_ROUTE = `${HOST_PATHS_ROUTE}/own`
 const NODE_CONCURRENCY = 64
 const TIMEOUT_MS = 5_000
 /** A larger folder is compared by its first entries, and so differs between nodes unless they share its disk. */
-const LISTING_BYTES_MAX = 2 ** 20
+const LISTING_BYTES_MAX = 2 ** 18
 
 export function hostPathsRoute({ control, taskAccess, clock }: FeatureDeps): RuledRoute {
   return ruledRoute('POST', HOST_PATHS_ROUTE, ADMIN, async request => {
@@ -66,15 +66,21 @@ async function pathsOf(request: ApiRequest): Promise<readonly string[]> {
   return Paths
 }
 
-async function readStates(paths: readonly string[], signal: AbortSignal): Promise<HostPathStates> {
+export async function readStates(paths: readonly string[], signal: AbortSignal): Promise<HostPathStates> {
   const states: Record<string, HostPathState> = {}
   for (const path of paths) {
     // A program does the reading, since a network mount that hangs would keep one of the daemon's few threads.
-    const argv = ['find', '-H', path, '-maxdepth', '1', '-type', 'd', '-printf', '%P/\\0', '-o', '-printf', '%P %s\\0']
-    const { stdout } = await runProgram(argv, { signal, stdoutBytesMax: LISTING_BYTES_MAX })
-    const entries = stdout.split('\0').filter(entry => entry !== '' && entry !== 'lost+found/')
+    const argv = ['find', '-H', path, '-type', 'd', '-printf', '%P/\\0', '-o', '-printf', '%P %s\\0']
+    const { stdout } = await runProgram(argv, { signal, stdoutBytesMax: LISTING_BYTES_MAX, stdoutEncoding: 'latin1' })
+    const entries = stdout
+      .slice(0, LISTING_BYTES_MAX)
+      .split('\0')
+      .filter(entry => entry !== '' && !entry.startsWith('lost+found/'))
     if (entries.length > 0)
-      states[path] = { HasFiles: entries.some(entry => entry !== '/'), Digest: sha256Hex(entries.sort().join('\0')) }
+      states[path] = {
+        HasFiles: entries.some(entry => !entry.endsWith('/')),
+        Digest: sha256Hex(entries.sort().join('\0')),
+      }
   }
   return states
 }
