@@ -86,7 +86,13 @@ export class FolderWorld implements Disposable {
     )
     const volume = this.#reader()
     const [mine, sent] = [{ ...listed, origin, files }, await this.sent()]
-    const { local, before, held } = await selectFiles(this.#folder(), mine, sent, volume, options.isForced === true)
+    const { local, before, held } = await selectFiles(
+      this.#folder(),
+      mine,
+      sent,
+      volume,
+      () => options.isForced === true,
+    )
     const comparison = await compareFolder(local, before, this.#subpaths, volume.find)
     if (comparison.conflicts.length > 0) return `conflict: ${comparison.conflicts.join()}`
     await this.put(comparison, options)

@@ -46,12 +46,46 @@ test('a page that is only added or removed arrives, also beside a mount point', 
   assert.deepEqual(world.files(), BUILD)
 })
 
-test('a new build arrives beside the file that an entrypoint has added', async () => {
-  using world = await deployed('dist', 'dist', BUILD)
-  world.write({ 'config.js': 'theirs' })
-  world.edit(REBUILD)
+test('a new build arrives beside the files that an entrypoint has written, but replaces none', async () => {
+  using world = await deployed('site', 'site', { ...BUILD, 'config.js': '1', 'search.db': '1' })
+  const theirs = { 'config.js': 'theirs', 'env.js': 'theirs' }
+  world.write(theirs)
+  world.edit({ ...REBUILD, 'search.db': '2' })
   assert.equal(await world.up(), 'sent')
-  assert.deepEqual(world.files(), { ...NEXT_BUILD, 'config.js': 'theirs' })
+  world.edit({ 'config.js': '2' })
+  assert.equal(await world.up(), 'held: .')
+  assert.deepEqual(world.files(), { ...NEXT_BUILD, ...theirs, 'search.db': '2' })
+})
+
+test('a folder of hashed names is a new build by itself', async () => {
+  using world = await deployed('public', 'gen', { 'index.php': '1', 'gen/a1.js': '1' })
+  world.edit({ 'gen/a1.js': undefined, 'gen/a2.js': '2' })
+  assert.equal(await world.up({ origin: 'a fresh runner' }), 'sent')
+  assert.deepEqual(world.files(), { 'index.php': '1', 'gen/a2.js': '2' })
+})
+
+test('an ignored setting or program is replaced only from the folder that sent it', async () => {
+  for (const path of ['.env', 'local.js', 'conf/config.js', 'bin/server']) {
+    using world = await deployed('app', `app/${path}`, { code: '1', [path]: 'production' })
+    world.edit({ code: '2', [path]: 'changed' })
+    assert.match(await world.up({ origin: 'a colleague' }), /^held/, path)
+    assert.deepEqual(world.files(), { code: '2', [path]: 'production' })
+    assert.equal(await world.up(), 'sent', path)
+    assert.equal(world.files()[path], 'changed')
+  }
+})
+
+test("no computer's own pictures delete those that were sent, also beside changed code", async () => {
+  const pictures = { 'avatars/1.jpg': '1', 'avatars/2.jpg': '2' }
+  for (const own of ['avatars/1.jpg', 'avatars/me.png', 'avatars/page.html'])
+    for (const origin of [undefined, 'a colleague'])
+      for (const recordsIgnored of [true, false]) {
+        using world = await deployed('public', 'avatars', { 'index.php': '1', ...pictures }, { recordsIgnored })
+        world.edit({ avatars: undefined, [own]: 'test', 'index.php': '2' })
+        const story = JSON.stringify({ own, origin, recordsIgnored })
+        assert.equal(await world.up({ origin }), 'held: avatars', story)
+        assert.deepEqual(world.files(), { 'index.php': '2', ...pictures }, story)
+      }
 })
 
 test('local data stays here, and is named', async () => {
@@ -62,6 +96,7 @@ test('local data stays here, and is named', async () => {
     ['store', { users: '1', orders: '1' }, { orders: 'theirs' }, { users: 'test' }],
     ['store', { app: '1' }, { 'app-wal': 'theirs' }, { app: 'test' }],
     ['store', { 'app.sqlite': '1' }, {}, { 'app.sqlite': 'test' }],
+    ['html', { 'a.js': '1', 'wp-content/uploads/a': '1' }, { 'wp-content/uploads/b': 'theirs' }, { 'a.js': 'test' }],
     ['pg', {}, { control: 'theirs' }, { control: 'test', 'base/1': 'test' }],
   ]
   for (const [name, first, theirs, mine] of stories)

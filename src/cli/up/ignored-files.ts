@@ -1,6 +1,6 @@
 /**
- * Decides which of a folder's ignored files are sent. git ignores both build output, which has to arrive, and a
- * developer's local data, which must not. What containers have done in the volume tells them apart.
+ * Decides which of a folder's ignored files are sent. git ignores both build output, which has to arrive from any
+ * computer, and local data, which must never take the place of production's. What is not clearly a build stays here.
  */
 import { basename, posix } from 'node:path'
 import {
@@ -16,11 +16,19 @@ import { versionNeeded } from '../../api/swarm/capability.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { isNamedLikeData, isPlaceholder } from '../../compose/project/written-mounts.ts'
-import { NO_ORIGIN, withParents } from './compare-folder.ts'
-import { hasFiles, ignoredOrigin, isIgnored, type LocalFolder } from './local-folder.ts'
+import { withParents } from './compare-folder.ts'
+import { hasFiles, ignoredOrigin, isBuild, isIgnored, type LocalFolder } from './local-folder.ts'
 
-/** SQLite commits to a second file, so a database that a container has written can look as it was sent. */
-const SQLITE_FILE = /\.(db|sqlite3?)$|-wal$/i
+/** SQLite commits to this file, so a database that a container has written can look as it was sent. */
+const WRITE_AHEAD_LOG = /-wal$/
+
+const REASONS = {
+  missing: 'it is missing or empty here, which deletes nothing',
+  data: 'git ignores it, and it looks like data',
+  outdated: `git ignores it, and the volume's node needs ${versionNeeded('file-listings')}`,
+  foreign: "git ignores it, and the volume's files did not come from this folder",
+  written: 'git ignores it, and containers write there',
+}
 
 export interface VolumeReader {
   readonly find: (paths: readonly string[]) => Promise<readonly FoundFile[]>
@@ -58,53 +66,47 @@ interface Part {
   readonly sent: ReadonlyMap<string, SentFile>
 }
 
-/** What the rest of the folder says of a part. */
-interface Surroundings {
-  /** Whether the deployment replaces any file, such as the page that refers to a build's hashed names. */
-  readonly replacesFile: boolean
-  /** The folders that get a new part. */
-  readonly growing: ReadonlySet<string>
-}
-
 /** Returns at least the state of these paths in the volume. */
 type FindFiles = (paths: readonly string[]) => Promise<ReadonlyMap<string, FoundFile>>
 
-/** @param isForced by `--send`: only a conflict then stops the files */
+/** @param isForced whether `--send` names a path, which only a conflict then stops */
 export async function selectFiles(
   folder: Pick<DataFolder, 'source'>,
   local: LocalFolder,
   before: SentFiles,
   volume: VolumeReader,
-  isForced: boolean,
+  isForced: (path: string) => boolean,
 ): Promise<Selection> {
   const find = findingOnce(volume)
   const changed = await partsThatDiffer(partsOf(local, before), find)
-  const isData = ({ top }: Part): boolean => isNamedLikeData(top || basename(folder.source))
+  const nameOf = ({ top }: Part): string => top || basename(folder.source)
   const listings = await listParts(
-    changed.filter(part => !isData(part)),
+    changed.filter(part => !isNamedLikeData(nameOf(part))),
     volume,
   )
+  const growing = new Set(changed.filter(({ sent }) => sent.size === 0).map(({ top }) => parentOf(top)))
   const record = new Map(before.Files.map(file => [file.Path, file]))
-  const surroundings = {
-    replacesFile: [...local.files.values()].some(
-      ({ Path, Content }) => (record.get(Path)?.Content ?? Content) !== Content,
-    ),
-    growing: new Set(
-      changed.filter(({ mine, sent }) => mine.size > 0 && sent.size === 0).map(({ top }) => parentOf(top)),
-    ),
-  }
   const mayForce = hasFiles(local)
   const held = [...local.ignored].flatMap(([path, reason]) => (reason ? { path, reason, mayForce: false } : []))
   const rebuilt = new Set<string>()
-  for (const recorded of changed) {
-    const listing = listings.get(recorded.top)
-    const part = listing === undefined ? recorded : await withUnrecordedFiles(recorded, local, listing, find)
-    const reason =
-      whyNoNewVersion(part, local, surroundings) ??
-      (isData(part) ? 'git ignores it, and it is named like data' : await whyNotRebuilt(part, listing, find))
-    if (reason === undefined) for (const path of part.sent.keys()) rebuilt.add(path)
-    if (reason !== undefined && !(isForced && mayForce)) held.push({ path: part.top, reason, mayForce })
-    else for (const file of part.sent.values()) record.set(file.Path, file)
+  const judge = async (part: Part): Promise<string | undefined> => {
+    const listing = listings.get(part.top)
+    const isRenamed =
+      !local.ignored.has(part.top) && growing.has(parentOf(part.top)) && isBuild(nameOf(part), filesIn(part.sent))
+    if (filesIn(part.mine).length === 0 && filesIn(part.sent).length > 0 && !isRenamed) return REASONS.missing
+    if (isNamedLikeData(nameOf(part))) return REASONS.data
+    if (listing === undefined) return REASONS.outdated
+    if (!isRenamed && !isNewBuild(nameOf(part), part)) return whyNotOwnEdit(part, local, listing, find)
+    const sent = part.sent.size > 0 ? part.sent : await unrecordedFiles(part, local, listing, find)
+    if (sent.size > 0 && !isRenamed && !isBuild(nameOf(part), filesIn(sent))) return REASONS.foreign
+    if (await hasConflict({ ...part, sent }, changedPaths({ ...part, sent }), listing, find)) return REASONS.written
+    for (const [path, file] of sent) record.set(path, file)
+    for (const path of sent.keys()) rebuilt.add(path)
+    return undefined
+  }
+  for (const part of changed) {
+    const reason = await judge(part)
+    if (reason !== undefined && !(mayForce && isForced(part.top))) held.push({ path: part.top, reason, mayForce })
   }
   return {
     local: { ...withoutHeld(local, held, record), rebuilt },
@@ -193,62 +195,72 @@ async function partsThatDiffer(parts: readonly Part[], find: FindFiles): Promise
   )
 }
 
-/**
- * Shoal 0.5.0 filled volumes with ignored files, but did not record them. They count as sent if all of them are older
- * than the volume's first container.
- */
-async function withUnrecordedFiles(
+function filesIn(files: Part['mine']): readonly string[] {
+  return [...files.values()].flatMap(({ Path, Content }) => (Content === FOLDER ? [] : Path))
+}
+
+/** A single script counts only under a new name, as with a hash. Under its old one it may be a local `config.js`. */
+function isNewBuild(name: string, { top, mine, sent }: Part): boolean {
+  const isSingleFile = mine.has(top) && mine.get(top)?.Content !== FOLDER
+  return isBuild(name, filesIn(mine)) && !(isSingleFile && sent.size > 0)
+}
+
+/** Any other file, such as a program or a `.env`, is sent if this folder sent it before, and nothing is deleted. */
+async function whyNotOwnEdit(
   part: Part,
+  local: LocalFolder,
+  listing: VolumeListing,
+  find: FindFiles,
+): Promise<string | undefined> {
+  const { mine, sent } = part
+  const changed = changedPaths(part)
+  const isEdit = changed.every(path => mine.has(path)) && changed.some(path => sent.has(path))
+  if (!isEdit || filesIn(mine).some(isNamedLikeData)) return REASONS.data
+  if (![...sent.values()].every(({ Origin }) => Origin === ignoredOrigin(local) || Origin === local.origin))
+    return REASONS.foreign
+  // Mount points are empty.
+  const hasAdditions = !listing.isComplete || listing.files.some(({ Path, Bytes }) => Bytes > 0 && !sent.has(Path))
+  return hasAdditions || (await hasConflict(part, [...changed, ...sent.keys()], listing, find))
+    ? REASONS.written
+    : undefined
+}
+
+/** Whether a container has written one of the paths. */
+async function hasConflict(
+  { mine, sent }: Part,
+  paths: readonly string[],
+  { files }: VolumeListing,
+  find: FindFiles,
+): Promise<boolean> {
+  const there = await find(paths)
+  const logs = new Set(
+    files.flatMap(({ Path }) => (WRITE_AHEAD_LOG.test(Path) ? Path.replace(WRITE_AHEAD_LOG, '') : [])),
+  )
+  const isKnown = (path: string): boolean =>
+    [sent, mine].some(each => (each.get(path)?.Content ?? MISSING) === there.get(path)?.Content)
+  return paths.some(path => !isKnown(path) || logs.has(path))
+}
+
+/**
+ * Shoal 0.5.0 filled volumes with ignored files, but did not record them. Those of a build count as sent if they are
+ * older than the volume's first container.
+ */
+async function unrecordedFiles(
+  { top, mine }: Part,
   local: LocalFolder,
   { files, isComplete, filledAtMs }: VolumeListing,
   find: FindFiles,
-): Promise<Part> {
-  const isOld = ({ ModifiedAtMs }: ListedFile): boolean => ModifiedAtMs < filledAtMs
-  if (part.sent.size > 0 || !isComplete || !files.every(file => file.Bytes === 0 || isOld(file))) return part
+): Promise<Part['sent']> {
+  const old = files.filter(({ IsFolder, ModifiedAtMs }) => !IsFolder && ModifiedAtMs < filledAtMs)
   // A folder's time changes with each mount point that is made in it.
-  const filled = new Set(files.filter(file => !file.IsFolder && isOld(file)).flatMap(({ Path }) => withParents(Path)))
-  const paths = files
-    .map(({ Path }) => Path)
-    .filter(path => filled.has(path) && (part.mine.has(path) || !local.files.has(path)))
+  const filled = new Set(old.flatMap(({ Path }) => withParents(Path)))
+  const isOfPart = (path: string): boolean => filled.has(path) && (mine.has(path) || !local.files.has(path))
+  const isSingleFile = old.some(({ Path }) => Path === top)
+  const paths = isComplete && !isSingleFile ? files.map(({ Path }) => Path).filter(isOfPart) : []
   const there = await find(paths)
   const entryAt = (Path: string): SentFile => {
     const { Entries: _, ...state } = there.get(Path) as FoundFile
     return { ...state, Path, Origin: ignoredOrigin(local) }
   }
-  return { ...part, sent: new Map(paths.map(path => [path, entryAt(path)])) }
-}
-
-/** A new build has a name in common with the old one, or comes with a new page that refers to it. */
-function whyNoNewVersion({ top, mine, sent }: Part, local: LocalFolder, around: Surroundings): string | undefined {
-  const filesIn = (files: Part['mine']) => [...files.values()].filter(({ Content }) => Content !== FOLDER)
-  if (filesIn(sent).length === 0) return top === '' ? 'git ignores it, and its volume did not begin with it' : undefined
-  if (filesIn(mine).length === 0) {
-    const isRenamed = !local.ignored.has(top) && around.growing.has(parentOf(top))
-    return isRenamed ? undefined : 'it is missing or empty here, which deletes nothing'
-  }
-  const isNewVersion = around.replacesFile || filesIn(mine).some(({ Path }) => sent.has(Path))
-  return isNewVersion ? undefined : 'git ignores it, and it has none of the files that were sent'
-}
-
-/** Files that containers have added do not stop a build that replaces files, since entrypoints add a `config.js`. */
-async function whyNotRebuilt(
-  part: Part,
-  listing: VolumeListing | undefined,
-  find: FindFiles,
-): Promise<string | undefined> {
-  if (listing === undefined) return `git ignores it, and the volume's node needs ${versionNeeded('file-listings')}`
-  const [{ mine, sent }, { files, isComplete }] = [part, listing]
-  if ([...mine.keys(), ...files.map(({ Path }) => Path)].some(path => SQLITE_FILE.test(path)))
-    return 'git ignores it, and it has a database'
-  const written = 'git ignores it, and containers write there'
-  const changed = changedPaths(part)
-  // Mount points are empty.
-  const hasAdditions = !isComplete || files.some(({ Path, Bytes }) => Bytes > 0 && !sent.has(Path))
-  if (hasAdditions && !changed.some(path => mine.has(path) && sent.has(path))) return written
-  if (changed.some(path => sent.get(path)?.Origin === NO_ORIGIN)) return written
-  const paths = [...changed, ...sent.keys()]
-  const there = await find(paths)
-  const isKnown = (path: string): boolean =>
-    [sent, mine].some(each => (each.get(path)?.Content ?? MISSING) === there.get(path)?.Content)
-  return paths.every(isKnown) ? undefined : written
+  return new Map(paths.map(path => [path, entryAt(path)]))
 }

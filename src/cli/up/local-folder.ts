@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { TREE_BYTES_MAX, TREE_ENTRIES_MAX } from '../../compose/project/local-tree.ts'
-import { isPlaceholder } from '../../compose/project/written-mounts.ts'
+import { isNamedLikeData, isPlaceholder } from '../../compose/project/written-mounts.ts'
 import { runProgram } from '../../system/run-program.ts'
 import { sha256Hex, sha256OfStream } from '../../system/sha256.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -15,6 +15,10 @@ import { linuxMode, withSlashes } from '../local-files.ts'
 
 const ORIGIN_LENGTH = 12
 const IGNORED = 'ignored '
+const BUILD_FOLDER = /^[._]?(dist|build|out|output|target)$/
+const WEB_FILE = /\.(html|css)$|(?<!config|settings|env|secrets)\.m?js$/
+/** Signs of an installation that keeps its users' files among its own, as WordPress does. */
+const SERVER_FILE = /(^|\/)uploads?\/|\.php$/
 
 export interface LocalFolder {
   /** Identifies this folder on this computer. */
@@ -78,6 +82,12 @@ export function ignoredOrigin({ origin }: Pick<LocalFolder, 'origin'>): string {
   return IGNORED + origin
 }
 
+/** Whether the files of an ignored folder are build output. A guess, so whatever may be an application's data is none. */
+export function isBuild(name: string, files: readonly string[]): boolean {
+  if (isNamedLikeData(name) || files.some(path => SERVER_FILE.test(path))) return false
+  return BUILD_FOLDER.test(posix.basename(name)) || files.some(path => WEB_FILE.test(path))
+}
+
 export function isIgnored({ Origin }: SentFile): boolean {
   return Origin?.startsWith(IGNORED) === true
 }
@@ -112,10 +122,13 @@ async function listFiles(
   let { used } = first
   const ignored = new Map<string, string | undefined>()
   const unlisted = new Set(first.skipped)
-  for (const [top, paths] of groupBy(first.deferred, outermostWithout(first.found)))
+  const topOf = folder.content === 'file' ? (path: string) => path : outermostWithout(first.found)
+  for (const [top, paths] of groupBy(first.deferred, topOf))
     try {
-      if (folder.isOfPreview) throw new Error('a preview gets only the files that git tracks, unless the mount has :ro')
       const next = walk(folder, paths, () => false, used)
+      const isFolder = next.found.get(top)?.isDirectory() ?? true
+      if (folder.isOfPreview && !(isFolder && isBuild(top || basename(folder.source), [...next.found.keys()])))
+        throw new Error('a preview gets only the files that git tracks, and build output')
       await add(next)
       used = next.used
       for (const path of next.skipped) unlisted.add(path)

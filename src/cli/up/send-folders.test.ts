@@ -59,11 +59,11 @@ test('git decides what another computer may delete', async () => {
   world.edit({ '.gitignore': '*.pyc\n', 'x/tracked': '1', 'x/a.pyc': '1', untracked: '1', later: '1' })
   git(world, 'add', 'folder/x')
   await world.up()
-  assert.deepEqual(world.files(), { later: '1', untracked: '1', 'x/a.pyc': '1', 'x/tracked': '1' })
+  assert.deepEqual(world.files(), { later: '1', untracked: '1', 'x/tracked': '1' })
   world.edit({ '.gitignore': '*.pyc\nlater\n', later: '2', 'x/tracked': undefined, untracked: undefined })
   git(world, 'rm', '--cached', '-f', 'folder/x/tracked')
   await world.up({ origin: 'another computer' })
-  assert.deepEqual(world.files(), { later: '2', untracked: '1', 'x/a.pyc': '1' })
+  assert.deepEqual(world.files(), { later: '1', untracked: '1' })
 })
 
 test('a folder that was emptied here deletes nothing', async () => {

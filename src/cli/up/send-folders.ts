@@ -1,6 +1,6 @@
 /** Sends the changes of a project's writable folders to their volumes. */
 import { createReadStream, statSync } from 'node:fs'
-import { basename, posix } from 'node:path'
+import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import { CHANGES_ENTRY, NOTHING_SENT, type FolderChanges, type SentFiles } from '../../api/engine/sent-files.ts'
@@ -13,6 +13,7 @@ import { hasRemoteCode, isUnknownRoute } from '../../client/api-client.ts'
 import { nameOf } from '../../compose/convert/scope.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
+import { isWithin } from '../../compose/project/local-tree.ts'
 import { packTar } from '../../system/tar.ts'
 import type { CliContext } from '../cli-context.ts'
 import { withSlashes } from '../local-files.ts'
@@ -42,7 +43,7 @@ export interface FolderState {
 export interface FolderOptions {
   /** Set when deploying a followed stack's commit. */
   readonly isUnattended?: boolean
-  /** The absolute paths of folders whose changes are sent although their volumes have no record, or git ignores them. */
+  /** Absolute paths whose changes are sent although their volumes have no record, or they look like local data. */
   readonly sends?: readonly string[]
   /** By host path: the node on which removed services of the stack wrote it. */
   readonly pathNodes?: Readonly<Record<string, string>>
@@ -61,8 +62,8 @@ export async function readFolders(
     const local = await listFolder(folder, { environment: context.environment, signal: context.signal, isCommit })
     try {
       const { Sent: sent } = await context.api().get(`${routeOf(name)}/sent`, { stack })
-      const isForced = sends.includes(folder.source)
-      if (sent === undefined && !isForced) return { folder, name, local }
+      const isForced = (path: string): boolean => sends.some(each => isWithin(each, join(folder.source, path)))
+      if (sent === undefined && !isForced('')) return { folder, name, local }
       if (local.problem !== undefined) return { folder, name, local, sent, obstacle: local.problem }
       const volume = volumeReader(context, stack, name, deployed)
       const selected = await selectFiles(folder, local, sent ?? NOTHING_SENT, volume, isForced)

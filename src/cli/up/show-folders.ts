@@ -74,7 +74,7 @@ function newVolumeLines(state: FolderState): readonly string[] {
   const { folder, name, local } = state
   const files = [...local.files.values()].filter(({ Content }) => Content !== FOLDER).map(({ Path }) => `+ ${Path}`)
   const start = `+ volume ${name} takes the place of ${folder.path}, and`
-  if (folder.isOfPreview) return [`${start} gets only the files that git tracks`, ...listed(files)]
+  if (folder.isOfPreview) return [`${start} gets only the files that git tracks, and build output`, ...listed(files)]
   if (folder.content === 'none') return [`${start} starts empty`, `    ${copyHint(state)}`]
   return [`${start} is filled from it: nothing may write to it meanwhile`, ...listed(files)]
 }
@@ -107,7 +107,9 @@ function heldLines({ folder, held = [] }: FolderState): readonly string[] {
   const shown = ({ path }: HeldPath): string =>
     path === '' || folder.content === 'file' ? folder.path : `${folder.path.replace(/\/$/, '')}/${path}`
   return [...groupBy(held, ({ reason }) => reason)].map(([reason, paths]) => {
-    const remedy = paths[0]?.mayForce ? `. If it is not local data: shoal up --send ${folder.path}` : ''
+    const [first, ...others] = paths
+    const example = first !== undefined && others.length === 0 ? printableLine(shown(first)) : 'PATH'
+    const remedy = first?.mayForce ? `. If it is not local data: shoal up --send ${example}` : ''
     return `Not sent: ${namesOf(paths.map(shown))}, since ${printableLine(reason)}${remedy}`
   })
 }

@@ -15,6 +15,7 @@ import type { Omitted } from '../../compose/load/read-file.ts'
 import type { StackModel } from '../../compose/model.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
+import { isWithin } from '../../compose/project/local-tree.ts'
 import { readFollowWarning } from '../../features/follow/cli/follow-api.ts'
 import { faultText, type IngressStatus, type StackAddresses } from '../../features/ingress/model.ts'
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
@@ -128,12 +129,9 @@ export const UP_FLAGS = {
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),
   'quiet-build': toggle('Do not show the progress of builds', { isHidden: true }),
   scale: texts("Number of replicas of a service, instead of the file's", { value: 'service=n' }),
-  send: texts(
-    'Send the changes of this mounted folder, although they look like local data or its volume has no record',
-    {
-      value: 'folder',
-    },
-  ),
+  send: texts('Send the changes in this part of a mounted folder, even if they look like local data', {
+    value: 'path',
+  }),
   'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
   wait: toggle('Wait until the services run, even with --detach, as Compose does'),
   'wait-timeout': count('Stop waiting after this many seconds; the deployment goes on', { value: 'seconds' }),
@@ -407,7 +405,7 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
     ),
     isUnattended: checkout !== undefined,
     pathNodes: deployment.removed.PathNodes,
-    sends: flags.send.map(path => sourceOfFolder(project, path)),
+    sends: flags.send.map(path => sourceOfSend(project, path)),
     ignoresOrphans: settings.ignoresOrphans,
     showsValues: flags['show-values'],
     prune: flags.prune || flags['remove-orphans'] || settings.removesOrphans || isPreview,
@@ -427,11 +425,12 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
   }
 }
 
-/** Finds a folder of --send by its path in the Compose file, or from the working folder. */
-function sourceOfFolder({ data }: Project, given: string): string {
-  const folder = data.find(({ path }) => path === given) ?? data.find(({ source }) => source === resolve(given))
-  if (folder === undefined) throw badUsage(`--send: ${given} is no writable folder that a volume stands for`)
-  return folder.source
+/** Finds a path of --send, in a writable folder, from the Compose file's name for that or from the working folder. */
+function sourceOfSend({ data }: Project, given: string): string {
+  const named = data.find(({ path }) => isWithin(path, given))
+  const source = named === undefined ? resolve(given) : resolve(named.source, relative(named.path, given))
+  if (data.some(folder => isWithin(folder.source, source))) return source
+  throw badUsage(`--send: ${given} is in no writable folder that a volume stands for`)
 }
 
 /** The services named on the command line, or all if none is named, without the stack's prefix. */

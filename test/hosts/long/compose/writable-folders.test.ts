@@ -111,14 +111,20 @@ test('source code is copied only after a yes, and a folder that is deployed read
   await project.run('compose down')
 })
 
-test('a preview gets only the files that git tracks', async () => {
+test('a preview gets only the files that git tracks, and build output', async () => {
   const project = new LabProject(lab, 'site')
   mkdirSync(join(project.folder, 'pages'))
   for (const name of ['tracked', 'upload']) project.save(name, `pages/${name}`)
-  project.save({ services: { app: { ...SLEEPER, volumes: ['./pages:/pages'], deploy: FAST } } })
+  mkdirSync(join(project.folder, 'dist'))
+  project.save('built', 'dist/index.html')
+  project.save('dist\n', '.gitignore')
+  project.save({ services: { app: { ...SLEEPER, volumes: ['./pages:/pages', './dist:/site'], deploy: FAST } } })
   assert.equal((await run('sh', ['-c', 'cd "$0" && git init -q && git add pages/tracked', project.folder])).status, 0)
   await project.run('up -q --preview pr-1')
   assert.equal(await project.run('compose -p site-pr-1 exec -T app ls /pages'), 'tracked')
+  project.save('rebuilt', 'dist/index.html')
+  await project.run('up -q --preview pr-1')
+  assert.equal(await project.run('compose -p site-pr-1 exec -T app cat /site/index.html'), 'rebuilt')
 })
 
 test("a laptop's PostgreSQL folder does not reach the one in production", async () => {
