@@ -1,10 +1,10 @@
 /** Recovery steps for a manager with a damaged log or state, to end an error message with. */
 export const MANAGER_RECOVERY_HINT =
-  'This manager does not start, so that it cannot vote or answer without knowing what it has promised. ' +
-  'If it is the only manager: restore the folder from a backup; or run "docker swarm leave --force", which sets it ' +
-  'aside, and restore a backup of the cluster. If most of the other managers are up: run "docker swarm leave --force" ' +
-  'here, "docker node demote" and "docker node rm --force" for this node on another manager, then join again here ' +
-  "with a manager's token"
+  'This manager does not start, so that it cannot vote or answer without knowing what it has promised. If most ' +
+  'of the other managers are up: ' +
+  ('run "docker swarm leave --force" here, "docker node demote" and "docker node rm --force" for this node on ' +
+    "another manager, then join again here with a manager's token. ") +
+  'If it is the only manager: restore the folder from a backup'
 
 /** Recovery steps for a node whose membership or certificates are damaged, to end an error message with. */
 export const MEMBER_RECOVERY_HINT =
