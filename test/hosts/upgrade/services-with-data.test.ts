@@ -21,7 +21,9 @@ test('running replicas keep their host names, and two servers on one volume are 
   await project.run('up -q')
   const hostnames = async () =>
     Promise.all(['mq', 'bound'].map(async name => project.run(`compose exec ${name} hostname`)))
-  const [before, containers] = [await hostnames(), await lab.ok(1, 'ps', '-q')]
+  // Containers of the same millisecond are listed in any order.
+  const containerIds = async (): Promise<readonly string[]> => (await lab.ok(1, 'ps', '-q')).split('\n').sort()
+  const [before, containers] = [await hostnames(), await containerIds()]
 
   await lab.lab('kill', '1')
   await lab.start(1)
@@ -29,7 +31,7 @@ test('running replicas keep their host names, and two servers on one volume are 
   const isReported = async () => /shop_db is at risk/.exec((await lab.shoal(1, 'status')).stdout) ?? undefined
   await eventually('the database is reported', 90_000, isReported, 1_000)
   assert.match(await project.run('up -q'), /is up to date/)
-  assert.equal(await lab.ok(1, 'ps', '-q'), containers)
+  assert.deepEqual(await containerIds(), containers)
   await project.run('up -q --force-recreate mq bound')
   assert.deepEqual(await hostnames(), before)
   await project.run('compose down')
