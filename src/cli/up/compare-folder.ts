@@ -25,7 +25,7 @@ export const NO_ORIGIN = ''
 export interface Comparison extends FolderChanges {
   /** The paths at which a change would replace or delete what a container wrote. If there are any, nothing is sent. */
   readonly conflicts: readonly string[]
-  /** The files to be replaced of which neither git nor this folder had the original. */
+  /** The files to be replaced or deleted of which neither git nor this folder had the original. */
   readonly foreign: readonly string[]
 }
 
@@ -57,13 +57,12 @@ export async function compareFolder(
       const Before = { Content: there.Content, Entries: there.Entries }
       changes.unshift({ Path: path, Before, After, IsMounted: mounted.includes(path) })
       if (mine === undefined) deleted.set(parentOf(path), (deleted.get(parentOf(path)) ?? 0) + 1)
-      else if (isFile(there) && isForeign(record.get(path), local)) foreign.unshift(path)
+      if (isFile(there) && isForeign(record.get(path), local)) foreign.unshift(path)
     }
     if (step === 'change' || (mine && old && mine.Content !== old.Content)) renewed.push(path)
     if (mine === undefined) record.delete(path)
     else if (step === 'change' || path === '') record.set(path, mine)
-    else if (mine.Content !== old?.Content)
-      record.set(path, mine.Origin === local.origin ? withOrigin(mine, NO_ORIGIN) : mine)
+    else if (mine.Content !== old?.Content) record.set(path, isTracked(mine) ? mine : withOrigin(mine, NO_ORIGIN))
     else record.set(path, { ...(record.get(path) as SentFile), Mode: mine.Mode })
   }
   const Versions = { ...before.Versions }
@@ -91,7 +90,8 @@ function changedPaths(
   for (const file of sent.values()) {
     const { Path: path } = file
     const isGone = path !== '' && !files.has(path) && !isLeftOut(path) && !mounted.includes(path)
-    if (isGone && (isTracked(file) || (!isForeign(file, local) && !isCleared))) paths.add(path)
+    const isOwn = !isForeign(file, local) || local.forced?.has(path) === true
+    if (isGone && (isTracked(file) || (isOwn && !isCleared))) paths.add(path)
   }
   return [...paths].sort()
 }

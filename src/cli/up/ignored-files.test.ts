@@ -29,6 +29,7 @@ test('a new build replaces the old one, from any computer, however git ignores i
       for (const recordsIgnored of [true, false]) {
         const story = JSON.stringify({ ignore, origin, recordsIgnored })
         using world = await deployed('dist', ignore, { ...BUILD, '.gitkeep': '' }, { recordsIgnored })
+        assert.equal(await world.up({ origin }), 'unchanged', story)
         world.edit(REBUILD)
         assert.equal(await world.up({ origin }), 'sent', story)
         assert.deepEqual([world.files(), world.foreign], [{ ...NEXT_BUILD, '.gitkeep': '' }, []], story)
@@ -64,6 +65,40 @@ test('a folder of hashed names is a new build by itself', async () => {
   assert.deepEqual(world.files(), { 'index.php': '1', 'gen/a2.js': '2' })
 })
 
+test('a single bundle arrives with its page, from any computer', async () => {
+  for (const recordsIgnored of [true, false]) {
+    using world = await deployed('web', 'bundle.js', { 'index.html': '1', 'bundle.js': '1' }, { recordsIgnored })
+    world.edit({ 'index.html': '2', 'bundle.js': '2' })
+    assert.equal(await world.up({ origin: 'a fresh runner' }), 'sent')
+    assert.deepEqual(world.files(), { 'index.html': '2', 'bundle.js': '2' })
+  }
+})
+
+test("a container's file stays its own after it was copied out", async () => {
+  for (const first of [{}, BUILD]) {
+    using world = await deployed('dist', 'dist', first)
+    world.write({ 'report.pdf': 'theirs' })
+    world.edit({ 'report.pdf': 'theirs' })
+    await world.up()
+    world.edit({ 'report.pdf': 'edited' })
+    assert.equal(await world.up(), 'held: .')
+    world.edit({ 'report.pdf': undefined, 'index.html': 'two' })
+    await world.up({ origin: 'a colleague' })
+    assert.equal(world.files()['report.pdf'], 'theirs')
+  }
+})
+
+test('documents are no build, and --send from elsewhere asks before it deletes them', async () => {
+  for (const name of ['docs', 'output']) {
+    using world = await deployed(name, name, { 'contract.pdf': '1', 'saved.html': '1' })
+    world.edit({ 'contract.pdf': undefined, 'saved.html': undefined, 'test.html': '1' })
+    assert.equal(await world.up({ origin: 'a colleague' }), 'held: .')
+    assert.equal(await world.up({ origin: 'a colleague', isForced: true }), 'sent')
+    assert.deepEqual([world.files(), world.foreign], [{ 'test.html': '1' }, ['contract.pdf', 'saved.html']])
+    assert.equal(await world.up({ origin: 'a colleague' }), 'unchanged')
+  }
+})
+
 test('an ignored setting or program is replaced only from the folder that sent it', async () => {
   for (const path of ['.env', 'local.js', 'conf/config.js', 'bin/server']) {
     using world = await deployed('app', `app/${path}`, { code: '1', [path]: 'production' })
@@ -77,7 +112,7 @@ test('an ignored setting or program is replaced only from the folder that sent i
 
 test("no computer's own pictures delete those that were sent, also beside changed code", async () => {
   const pictures = { 'avatars/1.jpg': '1', 'avatars/2.jpg': '2' }
-  for (const own of ['avatars/1.jpg', 'avatars/me.png', 'avatars/page.html'])
+  for (const own of ['avatars/1.jpg', 'avatars/me.png', 'avatars/index.html'])
     for (const origin of [undefined, 'a colleague'])
       for (const recordsIgnored of [true, false]) {
         using world = await deployed('public', 'avatars', { 'index.php': '1', ...pictures }, { recordsIgnored })

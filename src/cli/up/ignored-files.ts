@@ -16,7 +16,7 @@ import { versionNeeded } from '../../api/swarm/capability.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { isNamedLikeData, isPlaceholder } from '../../compose/project/written-mounts.ts'
-import { withParents } from './compare-folder.ts'
+import { NO_ORIGIN, withParents } from './compare-folder.ts'
 import { hasFiles, ignoredOrigin, isBuild, isIgnored, type LocalFolder } from './local-folder.ts'
 
 /** SQLite commits to this file, so a database that a container has written can look as it was sent. */
@@ -78,17 +78,20 @@ export async function selectFiles(
   isForced: (path: string) => boolean,
 ): Promise<Selection> {
   const find = findingOnce(volume)
-  const changed = await partsThatDiffer(partsOf(local, before), find)
+  const parts = partsOf(local, before)
+  const changed = await partsThatDiffer(parts, find)
+  // Files that the volume has without a record stay unrecorded, since it is open who wrote them.
+  const unrecorded = parts.filter(part => part.sent.size === 0 && !changed.has(part)).map(({ top }) => top)
   const nameOf = ({ top }: Part): string => top || basename(folder.source)
   const listings = await listParts(
-    changed.filter(part => !isNamedLikeData(nameOf(part))),
+    [...changed].filter(part => !isNamedLikeData(nameOf(part))),
     volume,
   )
-  const growing = new Set(changed.filter(({ sent }) => sent.size === 0).map(({ top }) => parentOf(top)))
+  const growing = new Set([...changed].filter(({ sent }) => sent.size === 0).map(({ top }) => parentOf(top)))
   const record = new Map(before.Files.map(file => [file.Path, file]))
   const mayForce = hasFiles(local)
   const held = [...local.ignored].flatMap(([path, reason]) => (reason ? { path, reason, mayForce: false } : []))
-  const rebuilt = new Set<string>()
+  const [rebuilt, forced] = [new Set<string>(), new Set<string>()]
   const judge = async (part: Part): Promise<string | undefined> => {
     const listing = listings.get(part.top)
     const isRenamed =
@@ -96,31 +99,28 @@ export async function selectFiles(
     if (filesIn(part.mine).length === 0 && filesIn(part.sent).length > 0 && !isRenamed) return REASONS.missing
     if (isNamedLikeData(nameOf(part))) return REASONS.data
     if (listing === undefined) return REASONS.outdated
-    if (!isRenamed && !isNewBuild(nameOf(part), part)) return whyNotOwnEdit(part, local, listing, find)
+    if (!isRenamed && !isBuild(nameOf(part), filesIn(part.mine))) return whyNotOwnEdit(part, local, listing, find)
     const sent = part.sent.size > 0 ? part.sent : await unrecordedFiles(part, local, listing, find)
     if (sent.size > 0 && !isRenamed && !isBuild(nameOf(part), filesIn(sent))) return REASONS.foreign
     if (await hasConflict({ ...part, sent }, changedPaths({ ...part, sent }), listing, find)) return REASONS.written
     for (const [path, file] of sent) record.set(path, file)
-    for (const path of sent.keys()) rebuilt.add(path)
+    for (const [path, { Origin }] of sent) if (Origin !== NO_ORIGIN) rebuilt.add(path)
     return undefined
   }
   for (const part of changed) {
     const reason = await judge(part)
-    if (reason !== undefined && !(mayForce && isForced(part.top))) held.push({ path: part.top, reason, mayForce })
+    if (reason === undefined) continue
+    if (mayForce && isForced(part.top)) for (const path of part.sent.keys()) forced.add(path)
+    else held.push({ path: part.top, reason, mayForce })
   }
   return {
-    local: { ...withoutHeld(local, held, record), rebuilt },
+    local: { ...without(local, new Set([...unrecorded, ...held.map(({ path }) => path)]), record), rebuilt, forced },
     before: { ...before, Files: [...record.values()] },
     held,
   }
 }
 
-function withoutHeld(
-  local: LocalFolder,
-  held: readonly HeldPath[],
-  record: ReadonlyMap<string, SentFile>,
-): LocalFolder {
-  const tops = new Set(held.map(({ path }) => path))
+function without(local: LocalFolder, tops: ReadonlySet<string>, record: ReadonlyMap<string, SentFile>): LocalFolder {
   const isHeld = (path: string): boolean => topOf(path, tops) !== undefined
   const files = [...local.files].filter(([path, file]) => !isIgnored(file) || !isHeld(path))
   // A tracked file that was deleted is no part of the ignored files around it.
@@ -188,21 +188,15 @@ function changedPaths({ mine, sent }: Part): readonly string[] {
 }
 
 /** The parts with a change that the volume does not have yet. */
-async function partsThatDiffer(parts: readonly Part[], find: FindFiles): Promise<readonly Part[]> {
+async function partsThatDiffer(parts: readonly Part[], find: FindFiles): Promise<ReadonlySet<Part>> {
   const there = await find(parts.flatMap(changedPaths))
-  return parts.filter(part =>
-    changedPaths(part).some(path => there.get(path)?.Content !== (part.mine.get(path)?.Content ?? MISSING)),
-  )
+  const differs = (part: Part): boolean =>
+    changedPaths(part).some(path => there.get(path)?.Content !== (part.mine.get(path)?.Content ?? MISSING))
+  return new Set(parts.filter(differs))
 }
 
 function filesIn(files: Part['mine']): readonly string[] {
   return [...files.values()].flatMap(({ Path, Content }) => (Content === FOLDER ? [] : Path))
-}
-
-/** A single script counts only under a new name, as with a hash. Under its old one it may be a local `config.js`. */
-function isNewBuild(name: string, { top, mine, sent }: Part): boolean {
-  const isSingleFile = mine.has(top) && mine.get(top)?.Content !== FOLDER
-  return isBuild(name, filesIn(mine)) && !(isSingleFile && sent.size > 0)
 }
 
 /** Any other file, such as a program or a `.env`, is sent if this folder sent it before, and nothing is deleted. */
@@ -238,7 +232,7 @@ async function hasConflict(
   )
   const isKnown = (path: string): boolean =>
     [sent, mine].some(each => (each.get(path)?.Content ?? MISSING) === there.get(path)?.Content)
-  return paths.some(path => !isKnown(path) || logs.has(path))
+  return paths.some(path => !isKnown(path) || logs.has(path) || sent.get(path)?.Origin === NO_ORIGIN)
 }
 
 /**
@@ -246,7 +240,7 @@ async function hasConflict(
  * older than the volume's first container.
  */
 async function unrecordedFiles(
-  { top, mine }: Part,
+  { mine }: Part,
   local: LocalFolder,
   { files, isComplete, filledAtMs }: VolumeListing,
   find: FindFiles,
@@ -255,8 +249,7 @@ async function unrecordedFiles(
   // A folder's time changes with each mount point that is made in it.
   const filled = new Set(old.flatMap(({ Path }) => withParents(Path)))
   const isOfPart = (path: string): boolean => filled.has(path) && (mine.has(path) || !local.files.has(path))
-  const isSingleFile = old.some(({ Path }) => Path === top)
-  const paths = isComplete && !isSingleFile ? files.map(({ Path }) => Path).filter(isOfPart) : []
+  const paths = isComplete ? files.map(({ Path }) => Path).filter(isOfPart) : []
   const there = await find(paths)
   const entryAt = (Path: string): SentFile => {
     const { Entries: _, ...state } = there.get(Path) as FoundFile

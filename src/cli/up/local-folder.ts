@@ -15,8 +15,8 @@ import { linuxMode, withSlashes } from '../local-files.ts'
 
 const ORIGIN_LENGTH = 12
 const IGNORED = 'ignored '
-const BUILD_FOLDER = /^[._]?(dist|build|out|output|target)$/
-const WEB_FILE = /\.(html|css)$|(?<!config|settings|env|secrets)\.m?js$/
+const BUILD_FOLDER = /^[._]?(dist|build|target)$/
+const WEB_FILE = /(^|\/)index\.html$|\.css$|(?<!config|settings|env|secrets|local)\.m?js$/
 /** Signs of an installation that keeps its users' files among its own, as WordPress does. */
 const SERVER_FILE = /(^|\/)uploads?\/|\.php$/
 
@@ -31,6 +31,8 @@ export interface LocalFolder {
   readonly isLeftOut: (path: string) => boolean
   /** The sent paths whose place a new build takes. */
   readonly rebuilt?: ReadonlySet<string>
+  /** The sent paths that `--send` may delete, although they came from elsewhere. */
+  readonly forced?: ReadonlySet<string>
   /** Why only the root is listed. */
   readonly problem?: string
 }
@@ -88,7 +90,7 @@ export function isBuild(name: string, files: readonly string[]): boolean {
   return BUILD_FOLDER.test(posix.basename(name)) || files.some(path => WEB_FILE.test(path))
 }
 
-export function isIgnored({ Origin }: SentFile): boolean {
+export function isIgnored({ Origin }: Pick<SentFile, 'Origin'>): boolean {
   return Origin?.startsWith(IGNORED) === true
 }
 

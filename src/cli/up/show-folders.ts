@@ -8,7 +8,7 @@ import { printableLine } from '../../base/text/printable.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import type { Risk } from './check-plan.ts'
 import type { HeldPath } from './ignored-files.ts'
-import { hasFiles } from './local-folder.ts'
+import { hasFiles, isIgnored } from './local-folder.ts'
 import { updateOf, type FolderState } from './send-folders.ts'
 
 const FILES_SHOWN_MAX = 50
@@ -63,7 +63,7 @@ function sourceCodeWarning({ folder: { path, code }, local }: FolderState): stri
 function foreignFilesWarning(state: FolderState): string | undefined {
   const foreign = updateOf(state)?.foreign ?? []
   if (foreign.length === 0) return undefined
-  return `${state.folder.path} would replace ${namesOf(foreign)}, which came neither from git nor from this folder`
+  return `${state.folder.path} would replace or delete ${namesOf(foreign)}, which came neither from git nor from this folder`
 }
 
 function isNew({ name }: FolderState, { NewVolumes }: StackPlan): boolean {
@@ -91,12 +91,14 @@ function changeLines(state: FolderState): readonly string[] {
 }
 
 function whyNotSent({ folder, name, local, comparison, obstacle }: FolderState): string | undefined {
-  if (comparison !== undefined && comparison.conflicts.length > 0)
+  if (comparison !== undefined && comparison.conflicts.length > 0) {
+    const isForced = comparison.conflicts.some(path => isIgnored(local.files.get(path) ?? {}))
     return (
       `that would replace or delete ${namesOf(comparison.conflicts)}, which a container may have written in the ` +
-      `volume ${name}. If those files are local data, let git ignore them. Otherwise make them the same ` +
-      'on both sides with shoal volume cp, and run the command again'
+      `volume ${name}. ${isForced ? 'Make' : 'If those files are local data, let git ignore them. Otherwise make'} ` +
+      'them the same on both sides with shoal volume cp, and run the command again'
     )
+  }
   const mayHaveFiles = local.problem !== undefined || local.ignored.size > 0 || hasFiles(local)
   if (comparison !== undefined || !mayHaveFiles) return undefined
   const remedy = `If it is not local data, send its changes from now on: shoal up --send ${folder.path}`
