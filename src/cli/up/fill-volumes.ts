@@ -13,12 +13,19 @@ import { packTar } from '../../system/tar.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { packOne } from '../copy/pack-path.ts'
 import { NO_ORIGIN, withOrigin } from './compare-folder.ts'
-import { isOutdated, notSent, OUTDATED_CLUSTER, routeOf, sendChanges, type FolderState } from './send-folders.ts'
+import {
+  FIRST_REPORT_TIMEOUT_MS,
+  isOutdated,
+  notSent,
+  OUTDATED_CLUSTER,
+  POLL_MS,
+  routeOf,
+  sendChanges,
+  type FolderState,
+} from './send-folders.ts'
 
 /** Timeout for a node to report a filled volume to the leader, which normally takes under a second. */
 const REPORT_TIMEOUT_MS = 30_000
-const FIRST_REPORT_TIMEOUT_MS = 10_000
-const POLL_MS = 200
 
 export interface VolumeFill extends FolderState {
   readonly volume: NewVolume

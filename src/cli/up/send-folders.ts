@@ -8,6 +8,7 @@ import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { FOLDER_VERSION_LABEL } from '../../api/swarm/stack.ts'
+import { poll } from '../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode, isUnknownRoute } from '../../client/api-client.ts'
 import { nameOf } from '../../compose/convert/scope.ts'
@@ -22,6 +23,9 @@ import { selectFiles, type HeldPath, type VolumeReader } from './ignored-files.t
 import { listFolder, localPathOf, type LocalFolder } from './local-folder.ts'
 
 export const OUTDATED_CLUSTER = `that needs ${versionNeeded('sent-folders')} on the managers and on the volume's node`
+/** How long a node may take to tell a new leader of its volumes. */
+export const FIRST_REPORT_TIMEOUT_MS = 10_000
+export const POLL_MS = 200
 
 /** A writable folder that the deployment mounts, beside its volume. */
 export interface FolderState {
@@ -61,7 +65,7 @@ export async function readFolders(
   const read = async (folder: DataFolder, name: string): Promise<FolderState> => {
     const local = await listFolder(folder, { environment: context.environment, signal: context.signal, isCommit })
     try {
-      const { Sent: sent } = await context.api().get(`${routeOf(name)}/sent`, { stack })
+      const sent = await readSent(context, stack, name)
       const isForced = (path: string): boolean => sends.some(each => isWithin(each, join(folder.source, path)))
       if (sent === undefined && !isForced('')) return { folder, name, local }
       if (local.problem !== undefined) return { folder, name, local, sent, obstacle: local.problem }
@@ -82,6 +86,19 @@ export async function readFolders(
       .filter(([, name]) => mounted.includes(name))
       .map(async ([folder, name]) => ({ ...(await read(folder, name)), bound: findBound(folder, pathNodes, mounted) })),
   )
+}
+
+/** Just after an election or a daemon's restart, a volume is unavailable until its node has reported it. */
+async function readSent(context: CliContext, stack: string, name: string): Promise<SentFiles | undefined> {
+  const read = async () => context.api().get(`${routeOf(name)}/sent`, { stack })
+  const readIfAvailable = async () =>
+    read().catch((error: unknown) => {
+      if (hasRemoteCode(error, 'volume-not-usable')) return undefined
+      throw error
+    })
+  const { clock, signal } = context
+  const answer = await poll(readIfAvailable, { clock, signal, intervalMs: POLL_MS, timeoutMs: FIRST_REPORT_TIMEOUT_MS })
+  return (answer ?? (await read())).Sent
 }
 
 function volumeReader(context: CliContext, stack: string, name: string, deployed: readonly Service[]): VolumeReader {
