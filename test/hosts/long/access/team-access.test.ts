@@ -111,7 +111,8 @@ test("a viewer's certificate lists the cluster with the stock CLI, and sees noth
     ['config inspect --pretty settings', /settings/],
     ['network ls', /ingress/],
     ['info', /Swarm: active/],
-    ['events --since 1 --until 0s', /exec_start/],
+    // The client rounds the time down to whole seconds.
+    ['events --since 1 --until=-1s', /exec_start/],
   ] as const) {
     const { status, stdout, stderr } = await dockerAs('vic', ...line.split(' '))
     assert.equal(status, 0, `${line}: ${stderr}`)
@@ -220,6 +221,6 @@ test("each manager shows all managers' audit logs, also after a kill, and no hea
   await lab.lab('kill', '1')
   await lab.start(1, ...FLAGS)
   for (const host of [1, 2]) await eventually('all entries', WAIT_MS, () => isComplete(host))
-  const events = await lab.ok(1, 'events', '--since', '1', '--until', '0s', '--filter', 'type=audit')
+  const events = await lab.ok(1, 'events', '--since', '1', '--until=-1s', '--filter', 'type=audit')
   assert.match(events, /audit service create web \(role=admin, status=201, via=tcp, who=ada\)/)
 })
