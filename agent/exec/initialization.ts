@@ -157,7 +157,7 @@ function hangs(
 ): boolean {
   if (task.hungStarts === undefined || verdictOf(container) !== 'unhealthy' || initializing === true) return false
   if (mayImportOrRecover(task, container)) return work.idleMs >= progressTimeoutMs(task)
-  // An update has its own limit. So has a slot's first task, which may migrate: its version may have had no replica yet.
+  // An update has its own limit. So has a slot's first task, which may be the first of its version to migrate.
   const isRestart = task.restart?.byUpdate === false
   const isIdle = isRestart ? work.idleMs >= HANG_MS * 2 ** task.hungStarts : initializing === false
   return isIdle || work.ageMs >= progressTimeoutMs(task)

@@ -24,7 +24,7 @@ test("a task's log driver comes from its service, else from the cluster, else fr
   )
 })
 
-test("a health check may end a task's start only in a version of `shoal up` that has run well, and is restarted", () => {
+test('a health check may end a start only in a version of `shoal up` that has run well, and is restarted', () => {
   const specOf = (task: Draft<TaskSpec> = {}) => ({
     annotations: { name: 'web', labels: { 'compose.service': 'web' } },
     task: { container: { image: 'web:1' }, ...task },

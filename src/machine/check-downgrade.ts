@@ -1,4 +1,4 @@
-/** Finds the services that an older version cannot start. They would outlive a downgrade, and die at their next restart. */
+/** Finds the services that an older version cannot start. After a downgrade, they would die at their next restart. */
 import { createReadStream } from 'node:fs'
 import type { ContainerSpec } from '../api/engine/swarm-json.ts'
 import { versionSupports, type Ability } from '../api/swarm/capability.ts'

@@ -141,6 +141,7 @@ const HOST_SIDE = ['src/system', 'src/platform', 'src/client', 'src/machine', 's
 export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
   'src/system/sha256.ts': [
     ...HOST_SIDE,
+    'manager/control',
     'src/ca',
     'src/compose',
     'src/dashboard/gate',

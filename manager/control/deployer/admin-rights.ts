@@ -16,8 +16,8 @@ import type { Ownership } from './ownership.ts'
 import { serviceFieldFaults, TIME_ZONE_FILES } from './spec-fields.ts'
 
 /**
- * Why a deployer may not give a secret or config a new value; undefined if it may. Storing the value is refused, and not
- * only its use, because restarts and scheduled runs take the newest one.
+ * Why a deployer may not give a secret or config a new value; undefined if it may. Storing the value is refused, and
+ * not only its use, because restarts and scheduled runs take the newest one.
  */
 export function valueFault(ownership: Ownership, kind: BlobKind, name: string): string | undefined {
   const reader = findReader(ownership, ({ spec }) => {

@@ -484,9 +484,9 @@ export interface Task {
   readonly servingSinceMs?: number
   /** written once; read it with verdictOf() */
   readonly verdict?: TaskVerdict
-  /** Of a replica of `shoal up` whose version has run well: how many starts of its slot have hung in a row before it. Absent: its health check does not end its start. */
+  /** How many starts of its slot have hung in a row. Absent: its version has not run well, or is not of `shoal up`. */
   readonly hungStarts?: number
-  /** Of a task of `shoal up`: whether its interfaces are named as under Compose. Absent: its leader was before 0.6.0. */
+  /** Under `shoal up`: whether its interfaces have Compose's names. Absent: its leader was before 0.6.0. */
   readonly composeLinks?: boolean
 }
 

@@ -23,7 +23,7 @@ const BUILD = { 'index.html': 'one', 'assets/app.1.js': '1' }
 const NEXT_BUILD = { 'index.html': 'two', 'assets/app.2.js': '2' }
 const REBUILD = { ...NEXT_BUILD, 'assets/app.1.js': undefined }
 
-test('a new build replaces the old one, from any computer, however git ignores it and whoever filled the volume', async () => {
+test('a new build replaces the old one from any computer, also in a volume that 0.5.0 has filled', async () => {
   for (const ignore of ['dist', 'dist/assets', 'dist/*\n!dist/.gitkeep', '*.js'])
     for (const origin of [undefined, 'a fresh runner'])
       for (const recordsIgnored of [true, false]) {

@@ -84,7 +84,7 @@ export function ignoredOrigin({ origin }: Pick<LocalFolder, 'origin'>): string {
   return IGNORED + origin
 }
 
-/** Whether the files of an ignored folder are build output. A guess, so whatever may be an application's data is none. */
+/** Whether the files of an ignored folder are build output. A guess, so it says no at any sign of data. */
 export function isBuild(name: string, files: readonly string[]): boolean {
   if (isNamedLikeData(name) || files.some(path => SERVER_FILE.test(path))) return false
   return BUILD_FOLDER.test(posix.basename(name)) || files.some(path => WEB_FILE.test(path))

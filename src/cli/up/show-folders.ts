@@ -63,7 +63,8 @@ function sourceCodeWarning({ folder: { path, code }, local }: FolderState): stri
 function foreignFilesWarning(state: FolderState): string | undefined {
   const foreign = updateOf(state)?.foreign ?? []
   if (foreign.length === 0) return undefined
-  return `${state.folder.path} would replace or delete ${namesOf(foreign)}, which came neither from git nor from this folder`
+  const [{ path }, names] = [state.folder, namesOf(foreign)]
+  return `${path} would replace or delete ${names}, which came neither from git nor from this folder`
 }
 
 function isNew({ name }: FolderState, { NewVolumes }: StackPlan): boolean {

@@ -147,7 +147,9 @@ function quotedValue(name: string, quoted: string): Value {
     if (/^0[0-3][0-7]{2}$/.test(code)) return String.fromCharCode(parseInt(code, 8))
     if (code === "'") doubt = `the value of ${name} keeps the backslash before ', as in Compose; remove it`
     if (!code.startsWith('0')) return ESCAPES[code] ?? whole
-    doubt = `the value of ${name} has \\0 without three octal digits, and loses the 0, as in Compose; write \\0012 or \\\\0`
+    doubt =
+      `the value of ${name} has \\0 without three octal digits, and loses the 0, as in Compose; ` +
+      'write \\0012 or \\\\0'
     return `\\${code.slice(1)}`
   })
   return { value, isLiteral: false, doubt }

@@ -85,7 +85,7 @@ test('deployed readers on different nodes stay there, with the steps that bring 
 })
 
 const CERTS = mounting('/srv/certs:/certs:ro')
-/** What h1, h2 and h3 have at the path: a letter for its files, "0" for an empty folder, "-" for nothing, "?" unknown. */
+/** What h1 to h3 have there: a letter for its files, "0" for an empty folder, "-" for nothing, "?" unknown. */
 const having = (text: string): Deployed => ({
   found: new Map(
     [...text].flatMap((Digest, at) => {

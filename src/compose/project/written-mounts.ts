@@ -8,8 +8,8 @@ import { isWithin } from './local-tree.ts'
 import { constraintsOf, isGlobal } from './ties.ts'
 
 const DATA_FILE = /\.(db|sqlite3?|log|rdb|aof|pid|sock)$|^(acme|db|data|database)\.json$/i
-const DATA_FOLDER =
-  /(^|[-_.])((pg)?data|db|databases?|storage|uploads?|media|logs?|backups?|cache|state|letsencrypt|postgres(ql)?|mysql|mariadb|mongo(db)?|redis)$/i
+const DATA_FOLDER = /(^|[-_.])((pg)?data|db|databases?|storage|uploads?|media|logs?|backups?|cache|state|letsencrypt)$/i
+const DATABASE_FOLDER = /(^|[-_.])(postgres(ql)?|mysql|mariadb|mongo(db)?|redis)$/i
 /**
  * Names of configuration files and scripts, which should exist in the project: a missing one is not taken for a folder.
  * Compose would create one in its place.
@@ -76,7 +76,7 @@ export function isDataFile(path: string): boolean {
 
 /** A guess, which only ever keeps files from being replaced or made read-only. */
 export function isNamedLikeData(path: string): boolean {
-  return isDataFile(path) || DATA_FOLDER.test(basename(path))
+  return isDataFile(path) || [DATA_FOLDER, DATABASE_FOLDER].some(pattern => pattern.test(basename(path)))
 }
 
 export function kindOf(source: string): 'missing' | 'folder' | 'file' | 'other' {

@@ -1,6 +1,6 @@
 /**
- * Docker's routes for updating a service or node, as operators may use them. Clients scale, restart and drain by sending
- * back the spec that they have read, which for an operator lacks the hidden fields.
+ * Docker's routes for updating a service or node, as operators may use them. Clients scale, restart and drain by
+ * sending back the spec that they have read, which for an operator lacks the hidden fields.
  */
 import type { NodeSpec, Service as ServiceJson, ServiceSpec as ServiceSpecJson } from '../../api/engine/swarm-json.ts'
 import type { Service } from '../../api/generated/objects.ts'

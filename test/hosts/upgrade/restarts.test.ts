@@ -87,7 +87,7 @@ async function assertHangIsReplaced(lab: Lab, stack: string): Promise<void> {
 }
 
 await describe('restarts after an upgrade', { concurrency: true }, () => {
-  test('a project of 0.4.0 keeps its interfaces, also while only its worker is upgraded, until it is changed', async () => {
+  test('a project of 0.4.0 keeps its interfaces until it is changed, also under an old leader', async () => {
     const released = await releasedBuild(VERSION_0_4)
     await using lab = await startOld('shoalrestart4', 2)
     const on = (host: string, service: object): object => ({

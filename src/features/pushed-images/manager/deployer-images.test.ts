@@ -56,7 +56,7 @@ test('a stack may use no image of another, in any spelling, and no id', async ()
     assert.throws(() => checkImageUse(store.view(), store.hooks, 'shop', name), REFUSED, name)
 })
 
-test("a deployer's image does not reach a service with an admin's rights, by its tag or by an admin's next build", async () => {
+test("a deployer's image reaches no service with an admin's rights, by its tag or by a later build", async () => {
   const built = (name: string, version: number): PushedImage => ({
     ...imageOf(name, 'shop', version),
     owner: { stack: 'shop', inputs: 'of the admin', stackSeen: false },

@@ -1,4 +1,4 @@
-/** The manual's table of roles: each role tries each action with both command lines and through the dashboard's routes. */
+/** The manual's table of roles: each role tries each action with both command lines and the dashboard's routes. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
@@ -152,7 +152,8 @@ const ACTIONS: readonly Action[] = [
       ['shoal up', /shop/],
       ['DELETE /shoal/stacks/shop', /^(?![^]*shop)/],
       [
-        'POST /shoal/stacks/shop/deploy {"Services":[{"Name":"shop_a","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}}}]}',
+        'POST /shoal/stacks/shop/deploy ' +
+          '{"Services":[{"Name":"shop_a","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}}}]}',
         /shop/,
       ],
       ['shoal stack rm shop', /^(?![^]*shop)/],
@@ -288,7 +289,7 @@ test("an operator's changes have kept what the operator cannot see, and cannot r
   assert.equal(JSON.stringify(service?.Spec).split(HIDDEN).length - 1, 3)
 })
 
-test("a deployer sends no files to a service with an admin's rights, and still deploys an unchanged folder", async () => {
+test("a deployer sends no files to a service with an admin's rights, but deploys an unchanged folder", async () => {
   const agent = `agent: { ${SLEEPER}, command: [sh, /jobs/run], volumes: ["./jobs:/jobs", "${lab.folder}:/host:ro"],
     deploy: { ${QUICK}, placement: { constraints: [node.hostname == h2] } } }`
   const files = { 'compose.yaml': `services: { ${agent} }`, 'jobs/run': 'exec sleep 600' }

@@ -1,4 +1,4 @@
-/** A server under `shoal up` whose versions start slowly, hang at a restart, never become healthy, or cannot be reached. */
+/** A server under `shoal up` whose versions start slowly, hang, never become healthy, or cannot be reached. */
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { ServiceModel } from '../../../../src/compose/model-service.ts'
 import { ignoreFailure } from '../commands.ts'
