@@ -670,9 +670,19 @@ test('a published port of a stack listens on the addresses of its file, and othe
     [8064, ['inside h2 by ::1']],
     [8065, ['inside h1', 'inside h2']],
   ]
-  for (const [port, names] of wanted) assert.deepEqual(await answering(port), names, String(port))
+  // A node's routing mesh learns of a task a moment after the task runs.
+  const assertAnswering = async (when: string): Promise<void> => {
+    for (const [port, names] of wanted) {
+      const found = await eventually(`${port} answers ${when}`, 30_000, async () => {
+        const all = await answering(port)
+        return names.every(name => all.includes(name)) ? all : undefined
+      })
+      assert.deepEqual(found, names, `${port} ${when}`)
+    }
+  }
+  await assertAnswering('at first')
   await lab.ok(1, 'service', 'update', '--env-add', 'A=1', 'near_web')
-  for (const [port, names] of wanted) assert.deepEqual(await answering(port), names, `${port} after an update`)
+  await assertAnswering('after an update')
   await lab.ok(1, 'stack', 'rm', 'near')
 })
 
