@@ -65,6 +65,7 @@ if [ -e "$LAB_DIR/dashboard" ] && on 1 version &>/dev/null; then
 fi
 # Whatever an interrupted run left.
 "$lab" down
+[ ! -e "$LAB_DIR/demo" ] || { echo "$LAB_DIR/demo exists: move it away, or choose another LAB_DIR." >&2; exit 1; }
 [ "${DEMO_EXEC:-}" ] ||
   trap '[ $? = 0 ] || echo "The demo failed to start. To remove its hosts, run: $in_lab${stop:-npm run stop}" >&2' EXIT
 began=$(date +%s%N)
@@ -72,6 +73,9 @@ since() { local tenths=$((($(date +%s%N) - began) / 100000000)); echo "$((tenths
 
 echo "starting $hosts hosts"
 "$lab" up $hosts
+# An installed package has other dependencies than a checkout. The links stay as long as the daemons that use them.
+own_path=$PATH
+[ ! -e tsconfig.json ] || PATH=$(bash deploy/setup/declared-path.sh "$LAB_DIR/programs")
 starting=()
 for i in $(seq $hosts); do "$lab" start "$i" & starting+=($!); done
 for job in "${starting[@]}"; do wait "$job"; done
@@ -131,4 +135,5 @@ done
 echo "the worker's log: $found"
 echo
 echo "ready in $(since) s"
+PATH=$own_path
 next_steps

@@ -20,7 +20,8 @@
 # LAB (default shoal) keeps several labs apart; state is in $LAB_DIR (default /var/lib/$LAB-lab), sockets are at
 # $LAB_DIR/hI/shoal.sock. DASHBOARD_PORT sets the port of the dashboard.
 set -euo pipefail
-PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
+# A PATH of one folder comes from declared-path.sh, and is complete.
+[[ $PATH != *:* && -x $PATH/ip ]] || PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 LAB=${LAB:-shoal}
 LAB_DIR=${LAB_DIR:-/var/lib/$LAB-lab}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -52,6 +53,8 @@ make_host() {
 up() {
   local n=$1 i
   mkdir -p "$LAB_DIR"
+  # Marks a folder that has nothing but the lab, so that down may remove it whole.
+  [ -n "$(ls -A "$LAB_DIR")" ] || touch "$LAB_DIR/.lab"
   # Builds mount overlays, whose upper folders cannot be on another overlay, such as a container's root.
   [ "$(stat -f -c %T "$LAB_DIR")" != overlayfs ] || mount -t tmpfs -o mode=755 "$LAB-lab" "$LAB_DIR"
   ip netns add "$lan"
@@ -243,7 +246,11 @@ down() {
   done
   remove_cgroups "$LAB-lab"
   [ "$(findmnt -no SOURCE --mountpoint "$LAB_DIR")" != "$LAB-lab" ] || umount --lazy "$LAB_DIR"
-  rm -rf "$LAB_DIR"
+  if [ "$LAB_DIR" = "/var/lib/$LAB-lab" ] || [ -e "$LAB_DIR/.lab" ]; then rm -rf "$LAB_DIR"; return; fi
+  # Any other folder is the user's, and loses only what a lab has put there.
+  for dir in "$LAB_DIR"/h[0-9]*; do [ ! -e "$dir/host.log" ] || rm -rf "$dir"; done
+  [ ! -p "$LAB_DIR/dashboard/input" ] || rm -rf "$LAB_DIR/dashboard"
+  [ ! -d "$LAB_DIR" ] || rmdir "$LAB_DIR" 2>/dev/null || echo "$LAB_DIR stays, because it has other files." >&2
 }
 
 command=${1:?up|start|stop|kill|reboot|slow|small|exec|client|cut|mend|dashboard|down}; shift

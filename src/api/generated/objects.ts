@@ -299,6 +299,8 @@ export interface Service {
   readonly previousSpecFailed?: boolean
   /** of its creation or its last change; absent: that was before version 0.4.0 */
   readonly rollout?: Outcome
+  /** digest of the version that keeps the interface names of 0.4.0 */
+  readonly dockerLinksVersion?: string
   /** default of shoal.http.verify; absent: it had such routes before version 0.4.0 */
   readonly verifiesTls?: boolean
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
@@ -482,6 +484,10 @@ export interface Task {
   readonly servingSinceMs?: number
   /** written once; read it with verdictOf() */
   readonly verdict?: TaskVerdict
+  /** How many starts of its slot have hung in a row. Absent: its version has not run well, or is not of `shoal up`. */
+  readonly hungStarts?: number
+  /** Under `shoal up`: whether its interfaces have Compose's names. Absent: its leader was before 0.6.0. */
+  readonly composeLinks?: boolean
 }
 
 export type TaskVerdict = 'open' | 'passed' | 'failed'

@@ -8609,6 +8609,11 @@ export const SCHEMA = {
           "previousSpecFailed"
          ]
         },
+        "_dockerLinksVersion": {
+         "oneof": [
+          "dockerLinksVersion"
+         ]
+        },
         "_verifiesTls": {
          "oneof": [
           "verifiesTls"
@@ -8710,6 +8715,13 @@ export const SCHEMA = {
         "rollout": {
          "type": "Outcome",
          "id": 18
+        },
+        "dockerLinksVersion": {
+         "type": "string",
+         "id": 19,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "verifiesTls": {
          "type": "bool",
@@ -9110,6 +9122,16 @@ export const SCHEMA = {
          "oneof": [
           "verdict"
          ]
+        },
+        "_hungStarts": {
+         "oneof": [
+          "hungStarts"
+         ]
+        },
+        "_composeLinks": {
+         "oneof": [
+          "composeLinks"
+         ]
         }
        },
        "fields": {
@@ -9248,6 +9270,20 @@ export const SCHEMA = {
         "verdict": {
          "type": "TaskVerdict",
          "id": 25,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "hungStarts": {
+         "type": "uint32",
+         "id": 26,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "composeLinks": {
+         "type": "bool",
+         "id": 27,
          "options": {
           "proto3_optional": true
          }
@@ -14865,6 +14901,31 @@ export const SCHEMA = {
         "force": {
          "type": "bool",
          "id": 5
+        }
+       }
+      },
+      "CheckWriteRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "stack": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "CheckWriteResponse": {
+       "fields": {
+        "refusal": {
+         "type": "string",
+         "id": 1
         }
        }
       }

@@ -1,5 +1,6 @@
 /** Decides whether a service with both `image` and `build` is built, or runs the image that exists under that name. */
 import { existsSync } from 'node:fs'
+import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { hasCode } from '../../base/errors.ts'
 import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
@@ -15,6 +16,7 @@ import { printError, type CliContext } from '../cli-context.ts'
 import { describeImage } from '../registry/describe-image.ts'
 import { registryAuth } from '../registry/pull-image.ts'
 import { convertBuilds, type StackBuild } from '../stack/convert-builds.ts'
+import { imageIn, parseImage } from '../stack/pin-request.ts'
 import { withImageNames } from '../stack/project.ts'
 import type { PulledServices } from './pulled-services.ts'
 
@@ -26,6 +28,10 @@ export interface ExistingImageOptions {
   readonly withRegistryAuth: boolean
   readonly running: readonly Service[]
   readonly pulled: Pick<PulledServices, 'isBuilt'> | undefined
+  /** The cluster's images. Those that Shoal has built for the stack are built again. */
+  readonly stored?: readonly PushedImageJson[] | undefined
+  /** Called for each image that is not built, although its sources are there. */
+  readonly onUnbuilt?: (image: string) => void
 }
 
 /** A build, and the services that run its image. */
@@ -60,7 +66,9 @@ export async function withExistingImages(
     if (pullPolicyOf(service, options) === 'build') return undefined
     const isBuildable = hasSources(build)
     if (isBuildable && (!options.followsPullPolicy || needsBuild(candidate, model, builds, options))) return undefined
+    if (isBuildable && isOwnBuild(stack, candidate, builds, options)) return undefined
     if (!(await exists(context, candidate, options))) return undefined
+    if (isBuildable) options.onUnbuilt?.(build.image)
     return isBuildable ? 'add --build to build it' : 'its sources are missing'
   }
   const reasons = new Map(
@@ -106,6 +114,31 @@ function needsBuild(
     references.some(name => imageKey(name) === imageKey(build.image)) ||
     [...users].some(([name, user]) => pulled?.isBuilt(name) === true || lacksHttpPort(user))
   )
+}
+
+/**
+ * Whether the name stands for this stack's newest build, which nothing but another build can renew. A service that has
+ * gone back to an earlier tag keeps that tag's image.
+ */
+function isOwnBuild(
+  stack: string,
+  { build, users }: Candidate,
+  builds: readonly StackBuild[],
+  { running, stored = [] }: ExistingImageOptions,
+): boolean {
+  const own = stored.filter(({ Stack }) => Stack === stack)
+  const deployed = running.filter(({ Spec }) => users.has(Spec?.Name ?? ''))
+  const isDeployed = ({ Digest }: PushedImageJson): boolean =>
+    deployed.some(({ Spec }) => Spec?.Labels?.[IMAGE_LABEL] === build.image && imageIn(Spec).digest === Digest)
+  const isNamed = ({ Repository, Tag, Superseded }: PushedImageJson): boolean =>
+    !Superseded && imageKey(`${Repository}:${Tag}`) === imageKey(build.image)
+  const tags = builds.map(({ image }) => parseImage(image).tag)
+  const hasLaterTag = (image: PushedImageJson): boolean =>
+    own.some(
+      ({ Repository, Tag, PushedAt }) =>
+        Repository === image.Repository && !tags.includes(Tag) && Date.parse(PushedAt) > Date.parse(image.PushedAt),
+    )
+  return own.some(image => (deployed.length > 0 ? isDeployed(image) : isNamed(image)) && !hasLaterTag(image))
 }
 
 function lacksHttpPort({ [HTTP_KEY]: http, ports = [], expose = [], deploy }: ServiceModel): boolean {

@@ -1,6 +1,6 @@
 /** Sends the changes of a project's writable folders to their volumes. */
 import { createReadStream, statSync } from 'node:fs'
-import { basename, posix } from 'node:path'
+import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import { CHANGES_ENTRY, NOTHING_SENT, type FolderChanges, type SentFiles } from '../../api/engine/sent-files.ts'
@@ -8,18 +8,24 @@ import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { FOLDER_VERSION_LABEL } from '../../api/swarm/stack.ts'
+import { poll } from '../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { hasRemoteCode, isUnknownRoute } from '../../client/api-client.ts'
 import { nameOf } from '../../compose/convert/scope.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
+import { isWithin } from '../../compose/project/local-tree.ts'
 import { packTar } from '../../system/tar.ts'
 import type { CliContext } from '../cli-context.ts'
 import { withSlashes } from '../local-files.ts'
 import { compareFolder, isFile, type Comparison } from './compare-folder.ts'
+import { selectFiles, type HeldPath, type VolumeReader } from './ignored-files.ts'
 import { listFolder, localPathOf, type LocalFolder } from './local-folder.ts'
 
 export const OUTDATED_CLUSTER = `that needs ${versionNeeded('sent-folders')} on the managers and on the volume's node`
+/** How long a node may take to tell a new leader of its volumes. */
+export const FIRST_REPORT_TIMEOUT_MS = 10_000
+export const POLL_MS = 200
 
 /** A writable folder that the deployment mounts, beside its volume. */
 export interface FolderState {
@@ -32,6 +38,8 @@ export interface FolderState {
   /** Absent if the folder cannot be compared. Then `obstacle` says why, unless the volume has no record. */
   readonly comparison?: Comparison
   readonly obstacle?: string
+  /** The ignored paths that the comparison leaves out, although they have changed or may have. */
+  readonly held?: readonly HeldPath[]
   /** Where removed services had this folder as a bind mount. */
   readonly bound?: { readonly path: string; readonly node: string } | undefined
 }
@@ -39,7 +47,7 @@ export interface FolderState {
 export interface FolderOptions {
   /** Set when deploying a followed stack's commit. */
   readonly isUnattended?: boolean
-  /** The absolute paths of folders whose changes are sent although their volumes have no record. */
+  /** Absolute paths whose changes are sent although their volumes have no record, or they look like local data. */
   readonly sends?: readonly string[]
   /** By host path: the node on which removed services of the stack wrote it. */
   readonly pathNodes?: Readonly<Record<string, string>>
@@ -50,20 +58,21 @@ export async function readFolders(
   context: CliContext,
   { stack, model, data }: Project,
   { Services }: StackRequest,
+  deployed: readonly Service[],
   { isUnattended: isCommit = false, sends = [], pathNodes = {} }: FolderOptions,
 ): Promise<readonly FolderState[]> {
   const mounted = (Services ?? []).flatMap(mountsOf).map(({ Source }) => Source)
   const read = async (folder: DataFolder, name: string): Promise<FolderState> => {
     const local = await listFolder(folder, { environment: context.environment, signal: context.signal, isCommit })
-    const api = context.api()
     try {
-      const { Sent: sent } = await api.get(`${routeOf(name)}/sent`, { stack })
-      const before = sent ?? (sends.includes(folder.source) ? NOTHING_SENT : undefined)
-      if (before === undefined) return { folder, name, local }
+      const sent = await readSent(context, stack, name)
+      const isForced = (path: string): boolean => sends.some(each => isWithin(each, join(folder.source, path)))
+      if (sent === undefined && !isForced('')) return { folder, name, local }
       if (local.problem !== undefined) return { folder, name, local, sent, obstacle: local.problem }
-      const find = async (Paths: readonly string[]) =>
-        (await api.post(`${routeOf(name)}/files`, { Paths }, { stack })).Files
-      return { folder, name, local, sent, comparison: await compareFolder(local, before, mountedIn(folder), find) }
+      const volume = volumeReader(context, stack, name, deployed)
+      const selected = await selectFiles(folder, local, sent ?? NOTHING_SENT, volume, isForced)
+      const comparison = await compareFolder(selected.local, selected.before, mountedIn(folder), volume.find)
+      return { folder, name, local, sent, comparison, held: selected.held }
     } catch (error) {
       if (!hasCode(error, 'api-error')) throw error
       return { folder, name, local, obstacle: isOutdated(error) ? OUTDATED_CLUSTER : messageOf(error) }
@@ -77,6 +86,34 @@ export async function readFolders(
       .filter(([, name]) => mounted.includes(name))
       .map(async ([folder, name]) => ({ ...(await read(folder, name)), bound: findBound(folder, pathNodes, mounted) })),
   )
+}
+
+/** Just after an election or a daemon's restart, a volume is unavailable until its node has reported it. */
+async function readSent(context: CliContext, stack: string, name: string): Promise<SentFiles | undefined> {
+  const read = async () => context.api().get(`${routeOf(name)}/sent`, { stack })
+  const readIfAvailable = async () =>
+    read().catch((error: unknown) => {
+      if (hasRemoteCode(error, 'volume-not-usable')) return undefined
+      throw error
+    })
+  const { clock, signal } = context
+  const answer = await poll(readIfAvailable, { clock, signal, intervalMs: POLL_MS, timeoutMs: FIRST_REPORT_TIMEOUT_MS })
+  return (answer ?? (await read())).Sent
+}
+
+function volumeReader(context: CliContext, stack: string, name: string, deployed: readonly Service[]): VolumeReader {
+  const ask = async (body: object) => context.api().post(`${routeOf(name)}/files`, body, { stack })
+  const users = deployed.filter(({ Spec }) => mountsOf(Spec ?? {}).some(({ Source }) => Source === name))
+  return {
+    find: async Paths => (await ask({ Paths })).Files,
+    list: async Below => {
+      const { Listing: listing } = await ask({ Below })
+      if (listing === undefined) return undefined
+      // A volume's time is rounded down to seconds. A move renews it, as `down` renews that of the services.
+      const times = [Date.parse(listing.CreatedAt) + 1000, ...users.map(({ CreatedAt = '' }) => Date.parse(CreatedAt))]
+      return { files: listing.Files, isComplete: listing.IsComplete, filledAtMs: Math.min(...times) }
+    },
+  }
 }
 
 /** The project may lie elsewhere on the node, so a path counts if it ends as the folder's does, and is not mounted. */

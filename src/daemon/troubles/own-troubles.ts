@@ -2,9 +2,11 @@
 import type { Engine } from '../../../agent/engine/engine.ts'
 import type { PortConflict } from '../../api/engine/port-check.ts'
 import type { DiskState } from '../../api/swarm/node-disk.ts'
+import { RESTART_TO_LOAD } from '../../api/swarm/swarm-state-error.ts'
 import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
+import { MANAGER_RECOVERY_HINT } from '../../base/manager-recovery-hint.ts'
 
 const RESTARTS_MIN = 3
 /** Shorter runs count as a crash loop. A container that runs this long is restarted without a delay. */
@@ -12,13 +14,23 @@ const SHORT_RUN_MS = 10_000
 /** The engine's backoff before the third restart in a row. A pause this long between runs indicates a crash loop. */
 const THIRD_DELAY_MS = 400
 
+const DISCONNECTIONS = {
+  unreachable: {
+    state: 'is not connected to its cluster',
+    remedy:
+      'Run "shoal status" on a manager, check that this host reaches its port 2377, and see "journalctl -u shoal".',
+  },
+  locked: { state: 'is locked', remedy: 'Run "shoal swarm unlock" here.' },
+  'not-loaded': { state: 'has not loaded the cluster on its disk', remedy: RESTART_TO_LOAD },
+}
+
 export interface HostState {
   readonly node: TroubleSubject
   readonly disk: DiskState | undefined
   readonly ingressProblem: string | undefined
   readonly hidden?: readonly PortConflict[] | undefined
   /** Why the host is disconnected from its cluster. Undefined if it is connected, or is not in a cluster. */
-  readonly disconnection: { readonly reason: string; readonly isLocked: boolean } | undefined
+  readonly disconnection: { readonly reason: string; readonly kind: keyof typeof DISCONNECTIONS } | undefined
 }
 
 /** This host's troubles. Their start time is not recorded anywhere, so they are dated `nowMs`. */
@@ -34,20 +46,18 @@ export function ownTroubles(
   ].map(draft => newTrouble(draft, nowMs))
 }
 
-function disconnected(
-  node: TroubleSubject,
-  { reason, isLocked }: NonNullable<HostState['disconnection']>,
-): TroubleDraft {
+function disconnected(node: TroubleSubject, { reason, kind }: NonNullable<HostState['disconnection']>): TroubleDraft {
+  // A cause is shortened, and half of these steps would be the wrong advice.
+  const steps = reason.includes(MANAGER_RECOVERY_HINT) ? `${MANAGER_RECOVERY_HINT}.` : undefined
+  const cause = safeError(reason.replace(MANAGER_RECOVERY_HINT, '').trimEnd())
   return {
     kind: 'node-disconnected',
     key: node.id || node.name,
     subject: node,
     isCritical: true,
-    title: `Node ${node.name} is ${isLocked ? 'locked' : 'not connected to its cluster'}`,
-    cause: `${safeError(reason)} Its containers keep running, but it gets no changes.`,
-    remedy: isLocked
-      ? 'Run "shoal swarm unlock" here.'
-      : 'Run "shoal status" on a manager, check that this host reaches its port 2377, and see "journalctl -u shoal".',
+    title: `Node ${node.name} ${DISCONNECTIONS[kind].state}`,
+    cause: cause + (kind === 'not-loaded' ? '' : ' Its containers keep running, but it gets no changes.'),
+    remedy: steps ?? DISCONNECTIONS[kind].remedy,
   }
 }
 

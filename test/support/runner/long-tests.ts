@@ -44,7 +44,7 @@ const SECONDS_OFF = 30
 export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/access', {
     covers: 'src/features/access manager/control/deployer src/http/access src/dashboard/gate',
-    tests: 'team-access:25 deploy-tokens:90 oidc:30 behind-a-proxy:90 dashboard-ingress:110',
+    tests: 'team-access:25 roles:60 deploy-tokens:90 oidc:30 behind-a-proxy:90 dashboard-ingress:110',
     related: 'upgrade/team-access',
   }),
   row('long/alerts', {
@@ -153,11 +153,11 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: `src/compose src/cli/up src/cli/stack src/cli/commands/compose src/daemon/stack-files
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
-      changed-secrets:70 published-images:50 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
-      sidecars:90 service-groups:70 secret-variables:110
+      changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
+      sidecars:90 service-groups:70 secret-variables:110 env-files:5
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-as-compose:240 up-faults:330`,
-    related: 'upgrade/compose-meaning upgrade/services-with-data',
+    related: 'upgrade/compose-meaning upgrade/services-with-data upgrade/restarts upgrade/compose-projects',
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
@@ -235,8 +235,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
-      running-update:120 cluster-backups:70
-      services-with-data:60 busy-hosts:600`,
+      running-update:120 restarts:100 cluster-backups:70
+      compose-projects:180 services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
     covers: 'deploy src/machine src/cli/commands/machine',
