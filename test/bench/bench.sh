@@ -4,7 +4,8 @@
 # them balance to a new task, "live-feed" what an open dashboard page costs, "dashboard" how fast that page is,
 # "troubles" the leader's look for them, "scale-raft" the nodes of "scale" with three manager processes,
 # "soak" what grows in an hour on small disks, "idle" what an idle node takes beside one of another checkout,
-# "ingress" the HTTP ingress beside that of another checkout, "latency" daily commands from far away.
+# "ingress" the HTTP ingress beside that of another checkout, "latency" daily commands from far away,
+# "compose" the lives of Compose projects beside Compose.
 # A leading --no-sha hides the SHA instructions of an x86 processor from Shoal and from its peer.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -38,6 +39,11 @@ labs='shoalbench shoalbench3 shoalmany shoalspread shoalspreaddk shoalbalance sh
 labs+=' shoalcipher shoalrenew shoalbuilds shoalbenchlogs shoaldeploy shoaldeploydk shoallayersb'
 labs+=' shoalhostsb shoalhostsbdk shoalcommands shoalcommandsdk'
 program=main
+if [ "${1:-}" = compose ]; then
+  labs='shoalcompose shoalcomposedk shoalcomposeold'
+  program=$1
+  shift
+fi
 if [ "${1:-}" = soak ] || [ "${1:-}" = idle ] || [ "${1:-}" = ingress ] || [ "${1:-}" = latency ]; then
   labs=shoal$1
   program=$1

@@ -90,11 +90,10 @@ async function liveUnderShoal(
   const onRelease = async (commit: string): Promise<readonly Life[]> => {
     await using platform = await ShoalHosts.create(`${lab}old`, hosts, await releasedBuild(commit))
     const lives = livesOn(platform)
-    const { settleMs = 0 } = lives[0] ?? {}
-    for (const life of lives) life.settleMs = RELEASE_SETTLE_MS
+    for (const life of lives) life.waitMsMax = RELEASE_SETTLE_MS
     await live(platform, lives, async () => {
       await platform.upgrade(build)
-      for (const life of lives) life.settleMs = settleMs
+      for (const life of lives) life.waitMsMax = Infinity
     })
     return lives
   }

@@ -11,8 +11,8 @@ import { applicationOf, imageOf, kindOf, needsOf, saveStandIns, type Edition } f
 
 const POLL_MS = 1000
 const POLL_MS_MAX = 4000
-/** A replica that hangs at its start is replaced after about a minute. */
-const SETTLE_MS = 180_000
+/** A replica that hangs at its start is replaced after about a minute, and slow ones may start one after another. */
+const SETTLE_MS = { disturbed: 180_000, settled: 60_000 }
 /** Names and ports follow a container's start by a moment. */
 const LOOKS_MAX = 4
 const AWAY_MS = 4000
@@ -24,7 +24,8 @@ export class Life {
   readonly differences = new Map<string, Difference>()
   /** Whether it has gone another way than under Compose, so that further steps would tell nothing. */
   hasEnded = false
-  settleMs = SETTLE_MS
+  /** Shortens the wait for the expected states. */
+  waitMsMax = Infinity
   readonly #platform: Platform
   readonly #observer: Observer
   readonly #underCompose: readonly Moment[] | undefined
@@ -171,7 +172,7 @@ export class Life {
         ? !Object.values(states).some(({ state }) => state?.includes('starts'))
         : !this.#judge(momentOf(states)).some(({ subject }) => subject === 'state')
       const waited = performance.now() - began
-      if (isSettled || waited > this.settleMs) return states
+      if (isSettled || waited > Math.min(SETTLE_MS[momentOf(states).phase], this.waitMsMax)) return states
       await sleep(Math.min(POLL_MS + waited / 4, POLL_MS_MAX))
     }
   }

@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, extname, join, resolve } from 'node:path'
 import Dockerode from 'dockerode'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 import { startBuild } from '../../hosts/upgrade/released-build.ts'
 import { installPlugins } from '../current-clients.ts'
 import { CURRENT_DOCKER } from '../current-docker.ts'
@@ -150,13 +151,14 @@ export abstract class Platform implements AsyncDisposable {
     const users = names.map((name, at) => `${name}:x:${idOf(at)}:${idOf(at)}::/root:/bin/sh\n`)
     writeFileSync(join(files, 'etc/passwd'), users.join(''))
     writeFileSync(join(files, 'etc/group'), names.map((name, at) => `${name}:x:${idOf(at)}:\n`).join(''))
-    const script = 'bash deploy/examples/image.sh "$0.tar" && tar -C "$0" --owner=0 --group=0 -rf "$0.tar" .'
+    const script =
+      'bash deploy/examples/image.sh "$0.tar" && tar -C "$0" --skip-old-files -xf "$0.tar" && tar -C "$0" -cf "$0.tar" .'
     const { status, stderr } = await run('sh', ['-c', script, files])
     if (status !== 0) throw new Error(stderr)
   }
 
   async #import(changes: readonly string[]): Promise<string> {
-    const name = `imported:${this.#images.size}`
+    const name = `imported:${sha256Hex(changes.join())}`
     const flags = [...BASE, ...changes].flatMap(line => ['--change', line])
     const tar = join(this.lab.folder, 'stand-in.tar')
     await Promise.all(this.hosts.map(async host => this.docker(host, 'import', ...flags, tar, name)))

@@ -1,5 +1,5 @@
 /** A Compose project as Compose reads it, with the life that it is to live. */
-import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parse } from 'yaml'
 import { CURRENT_DOCKER } from '../current-docker.ts'
@@ -80,8 +80,15 @@ export interface Model {
   readonly services: Readonly<Record<string, Service>>
   readonly networks?: Readonly<Record<string, Resource>>
   readonly volumes?: Readonly<Record<string, Resource>>
-  /** `command` deploys, such as `compose up`. `hosts` is for a project that a single node cannot run. */
-  readonly 'x-life'?: { readonly steps?: readonly Step[]; readonly command?: string; readonly hosts?: number }
+  readonly 'x-life'?: {
+    readonly steps?: readonly Step[]
+    /** Shoal's command that deploys, such as `compose up`. */
+    readonly command?: string
+    /** For a project that a single node cannot run. */
+    readonly hosts?: number
+    /** Becomes the `.gitignore`, which would keep these files out of our own repository. */
+    readonly ignored?: readonly string[]
+  }
 }
 
 export interface Project {
@@ -120,6 +127,8 @@ export async function loadProject(name: string, source: string, root: string): P
   const config = await runIn(join(root, folder), [CURRENT_DOCKER.compose, 'config'], env)
   if (config.status !== 0) throw new Error(`Compose refuses ${source}: ${config.stdout}`)
   const model = parse(config.stdout.replace(/^time=.*\n/gm, '')) as Model
+  const ignored = model['x-life']?.ignored
+  if (ignored !== undefined) writeFileSync(join(root, folder, '.gitignore'), `${ignored.join('\n')}\n`)
   await runIn(join(root, name), ['sh', '-c', 'git init -q && git add -A'], {})
   return { name, root, folder, files, variables, model, steps: model['x-life']?.steps ?? WHOLE_LIFE }
 }

@@ -3,7 +3,7 @@ import type { Result } from './compare.ts'
 import { describe } from './judge.ts'
 import { kindOf } from './stand-ins.ts'
 
-const SHOWN_MAX = 8
+const SHOWN_MAX = 12
 const OUTPUT_LINES = 25
 
 export const VERDICTS = [
@@ -29,17 +29,19 @@ export function verdictOf({ project, moments, differences, known, composeFailure
   return hasReadOnly ? 'the same, but a file is read-only' : 'the same'
 }
 
-/** The verdict, the first differences, and what `up` printed at the first of them. */
+/** The verdict, the first difference of each kind, and what `up` printed at the first of them. */
 export function reportOf(result: Result): string {
   const { project, hosts, differences, known, composeFailure } = result
-  const shown = differences.slice(0, SHOWN_MAX).map(each => `${each.isUpgraded ? 'upgraded, ' : ''}${describe(each)}`)
+  const kinds = differences.map(({ subject }) => subject.replace(/ \S+$/, ''))
+  const telling = differences.filter((_, at) => kinds.indexOf(kinds[at] ?? '') === at)
+  const shown = telling.slice(0, SHOWN_MAX).map(each => `${each.isUpgraded ? 'upgraded, ' : ''}${describe(each)}`)
   const output = (differences[0]?.moment.output ?? composeFailure ?? '').trim().split('\n').slice(-OUTPUT_LINES)
   return [
     `${project.name} on ${hosts === 1 ? 'one host' : `${hosts} hosts`}: ${verdictOf(result)}`,
     ...known.map(fault => `  known: ${fault}`),
     ...(differences.length > 0 ? [`  life: up, ${project.steps.join(', ')}`] : []),
     ...shown.map(line => `  ${line}`),
-    ...(differences.length > SHOWN_MAX ? [`  and ${differences.length - SHOWN_MAX} more`] : []),
+    ...(differences.length > shown.length ? [`  and ${differences.length - shown.length} more`] : []),
     ...output.filter(line => line !== '').map(line => `  | ${line}`),
   ].join('\n')
 }

@@ -156,8 +156,13 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
       sidecars:90 service-groups:70 secret-variables:110 env-files:5
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
-      stack-keys:20 stack-files:30 up-as-compose:240 up-faults:330`,
+      stack-keys:20 stack-files:30 up-faults:330`,
     related: 'upgrade/compose-meaning upgrade/services-with-data upgrade/restarts upgrade/compose-projects',
+  }),
+  row('long/comparison', {
+    covers: `src/compose src/cli/up manager/stack manager/orchestrator manager/start-order agent/network
+      test/support/comparison`,
+    tests: 'up-as-compose:240 ordinary-projects:500',
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
