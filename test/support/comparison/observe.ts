@@ -1,10 +1,13 @@
 /** What a project's containers see from inside, as facts that can be compared between platforms. */
 import { existsSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { PassThrough } from 'node:stream'
 import { finished } from 'node:stream/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import Dockerode from 'dockerode'
+import { run } from '../lab.ts'
 import { SERVER_PORT, type Platform } from './platform.ts'
 import { canCall, habitsOf, networksOf, replicasOf, serversOf, type Model, type Project } from './project.ts'
 import {
@@ -28,8 +31,15 @@ interface Found {
   readonly host: number
   readonly engine: Dockerode
   readonly info: Dockerode.ContainerInfo
+  /** Of its first process; 0 unless it runs. */
+  readonly pid: number
+  /** Its stand-in's name, and the folder with its state as this machine sees it. */
+  readonly standIn: string
+  readonly folder: string
 }
 
+const ORDER_MS = 3000
+const ORDER_POLL_MS = 100
 const LIMITS: Readonly<Record<string, string>> = { nofile: 'open files', nproc: 'processes', memlock: 'locked memory' }
 const CGROUP_FILES: Readonly<Record<string, string>> = {
   memory: 'memory.max memory/memory.limit_in_bytes',
@@ -47,7 +57,7 @@ export class Observer {
 
   /** The `state` of each service, and how its program was started. */
   async glance(): Promise<Facts> {
-    return this.#ask(await this.#find(), () => [])
+    return this.#ask(await this.#find())
   }
 
   /** All facts. @param moment counts the looks of a life; each leaves a row in every place for data */
@@ -67,34 +77,33 @@ export class Observer {
   /** Gives the stand-ins of these services an order: crash, hang or resume. */
   async tell(services: readonly string[], order: string): Promise<void> {
     const running = (await this.#find()).filter(each => services.includes(each.service) && isRunning(each))
-    const awaitChange = 'for _ in 1 2 3 4 5 6 7 8 9; do [ "$(cat state)" != "$old" ] || sleep 0.3; done'
-    const script = `PATH=/bin; cd "/dev/shm/$STAND_IN"; old=$(cat state); echo ${order} 1<>orders; ${awaitChange}`
-    await Promise.all(running.map(async each => execute(each, ['/bin/sh', '-c', script])))
+    await Promise.all(running.map(async each => giveOrder(each, order)))
   }
 
   /** The newest first. */
   async #find(): Promise<readonly Found[]> {
     const filters = { label: [`${PROJECT_LABEL}=${this.#project.name}`] }
-    const lists = this.#platform.engines.map(async (engine, at) =>
-      (await engine.listContainers({ all: true, filters })).map(info => ({
-        service: info.Labels[SERVICE_LABEL] ?? '',
-        host: at + 1,
-        engine,
-        info,
-      })),
-    )
+    const lists = this.#platform.engines.map(async (engine, at) => {
+      const found = (await engine.listContainers({ all: true, filters })).map(async info => {
+        const container = info.State === 'running' ? engine.getContainer(info.Id) : undefined
+        const pid = (await container?.inspect().catch(() => undefined))?.State.Pid ?? 0
+        const service = info.Labels[SERVICE_LABEL] ?? ''
+        const standIn = `${this.#project.name}.${service}`
+        return { service, host: at + 1, engine, info, pid, standIn, folder: `/proc/${pid}/root/dev/shm/${standIn}` }
+      })
+      return Promise.all(found)
+    })
     return (await Promise.all(lists)).flat().sort((a, b) => b.info.Created - a.info.Created)
   }
 
-  async #ask(found: readonly Found[], questions: (service: string) => readonly string[]): Promise<Facts> {
+  async #ask(found: readonly Found[], questions?: (service: string) => readonly string[]): Promise<Facts> {
     const { model } = this.#project
     const entries = Object.keys(model.services).map(async name => {
       const own = found.filter(({ service }) => service === name)
       const running = own.filter(isRunning)
       if (habitsOf(model, name).includes('job')) return [name, await lastRunOf(own)] as const
       if (running.length === 0) return [name, { state: own.some(isComing) ? 'starts' : 'stopped' }] as const
-      const command = [`${PROGRAMS}/look`, ...questions(name)]
-      const replicas = await Promise.all(running.map(async each => parseFacts(await execute(each, command))))
+      const replicas = await Promise.all(running.map(async each => lookInto(each, questions?.(name))))
       const state = replicas.map(facts => facts['state'] ?? 'starts').sort()
       const nodes = new Set(running.map(({ host }) => host)).size
       return [name, { ...merge(replicas), state: state.join(', '), '@nodes': String(nodes) }] as const
@@ -128,8 +137,7 @@ export class Observer {
     const mounts = model.services[found?.service ?? '']?.volumes ?? []
     const target = mounts.find(mount => kindOf(this.#project, mount) === 'socket')?.target
     if (found === undefined || target === undefined) return {}
-    const { State } = await found.engine.getContainer(found.info.Id).inspect()
-    const socketPath = join(`/proc/${State.Pid}/root`, target)
+    const socketPath = join(`/proc/${found.pid}/root`, target)
     if (!existsSync(socketPath)) return { socket: 'missing' }
     const engine = new Dockerode({ socketPath })
     const listed = await engine.listContainers({ filters: { label: [`com.docker.compose.project=${project}`] } })
@@ -144,8 +152,8 @@ export class Observer {
   }
 }
 
-const isRunning = ({ info }: Found): boolean => info.State === 'running'
-const isComing = ({ info }: Found): boolean => ['created', 'restarting'].includes(info.State)
+const isRunning = ({ pid }: Found): boolean => pid > 0
+const isComing = ({ info }: Found): boolean => ['created', 'restarting', 'running'].includes(info.State)
 
 function questionsOf(project: Project, name: string, moment: number): readonly string[] {
   const service = project.model.services[name] ?? {}
@@ -234,14 +242,31 @@ async function lastRunOf(containers: readonly Found[]): Promise<ServiceFacts> {
   return { ...parseFacts(output), state: 'completed' }
 }
 
-/** @returns its output, or nothing if the container has ended meanwhile */
-async function execute({ engine, info }: Found, command: readonly string[]): Promise<string> {
-  try {
-    const exec = await engine.getContainer(info.Id).exec({ Cmd: [...command], AttachStdout: true })
-    return await textOf(engine, await exec.start({}))
-  } catch {
-    return ''
-  }
+/** A file of a stand-in's state; empty if its container has ended meanwhile, or it has only just begun. */
+async function readState({ folder }: Found, name: string): Promise<string> {
+  return readFile(join(folder, name), 'utf8').catch(() => '')
+}
+
+/** Enters the container's namespaces, since an `exec` through runc costs ten times as much. */
+async function lookInto(found: Found, questions: readonly string[] | undefined): Promise<ServiceFacts> {
+  const state = (await readState(found, 'state')).trim() || 'starts'
+  if (state !== 'serves') return { state }
+  const started = parseFacts(await readState(found, 'start'))
+  if (questions === undefined) return { ...started, state }
+  const idOf = (kind: string): string => /\d+/.exec(started[`process ${kind}:`] ?? '')?.[0] ?? '0'
+  const entering = ['--target', String(found.pid), '--all', '--setuid', idOf('Uid'), '--setgid', idOf('Gid')]
+  const { stdout } = await run('nsenter', [...entering, `${PROGRAMS}/look`, ...questions], {
+    env: { STAND_IN: found.standIn },
+  })
+  return { ...started, ...parseFacts(stdout), state }
+}
+
+/** Returns when the stand-in has changed its state, or has had time to. */
+async function giveOrder(found: Found, order: string): Promise<void> {
+  const before = await readState(found, 'state')
+  await writeFile(join(found.folder, 'orders'), `${order}\n`, { flag: 'r+' }).catch(() => undefined)
+  for (let waited = 0; waited < ORDER_MS && (await readState(found, 'state')) === before; waited += ORDER_POLL_MS)
+    await sleep(ORDER_POLL_MS)
 }
 
 async function textOf(engine: Dockerode, frames: NodeJS.ReadableStream): Promise<string> {
