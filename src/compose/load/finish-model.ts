@@ -31,14 +31,15 @@ export function finishServices(
     service.profiles.some(profile => profiles.has(profile))
   const active = Object.entries(services).filter(([, service]) => isActive(service))
   const known = new Set(Object.values(services).flatMap(service => service.profiles ?? []))
+  const shown = [...known].map(name => name || '""').join(', ')
   if (active.length === 0 && known.size > 0)
     scope.faults.warn(
       scope.places.find(source, ['services']),
       ['services'],
-      `all need a profile; choose among ${[...known].join(', ')} with --profile or COMPOSE_PROFILES`,
+      `all need a profile; choose among ${shown} with --profile or COMPOSE_PROFILES`,
     )
   for (const name of [...profiles].filter(profile => !known.has(profile) && !['', '*'].includes(profile))) {
-    const others = known.size === 0 ? '' : `; there are ${[...known].join(', ')}`
+    const others = known.size === 0 ? '' : `; there are ${shown}`
     scope.faults.warn(undefined, [], `no service has the profile "${name}"${others}`)
     if (active.length < Object.keys(services).length) scope.onOmitted?.({ kind: 'profile', name })
   }

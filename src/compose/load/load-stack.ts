@@ -133,7 +133,9 @@ class Attempt {
     const scope = this.#scope(environment, dotEnvVariables)
     const source = loadFiles(scope, this.#options.files, { folder, environment, trail: [] })
     if (source.version !== undefined && !/^3(\.([0-9]|1[0-3]))?$/.test(source.version)) this.isBeyondVersion3 = true
-    const profiles = new Set(this.#options.profiles ?? environment['COMPOSE_PROFILES']?.match(/[^,\s]+/g) ?? [])
+    // The empty profile is active while no other is named, so `profiles: ["${OFF:-}"]` lets a variable stop a service.
+    const listed = (environment['COMPOSE_PROFILES'] ?? '').trim().split(/\s*,\s*|\s+/)
+    const profiles = new Set(this.#options.profiles ?? listed)
     const root = {
       dialect: this.#dialect,
       ...(source.version === undefined ? {} : { version: source.version }),

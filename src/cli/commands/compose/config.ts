@@ -45,6 +45,6 @@ export const COMPOSE_CONFIG = command({
           ...new Set(Object.values(model.services).flatMap(({ networks = { default: {} } }) => Object.keys(networks))),
         ].join('\n'),
       )
-    else context.stdout.write(writeStack(model, { hasVariables, asJson: format === 'json' }))
+    else context.stdout.write(writeStack({ ...model, name: stack }, { hasVariables, asJson: format === 'json' }))
   },
 })
