@@ -23,6 +23,14 @@ const CLOSED = { network: { id: 'closed', spec: { annotations: { name: 'closed' 
 const NODE = { node: { id: 'w1', spec: { availability: 'drain' as const }, status: { state: 'ready' as const } } }
 const REQUEST: AttachNetworkRequest = { networkRef: 'ov', containerId: 'c1', address: '', names: ['one'] }
 
+const WORKER: RpcContext = {
+  identity: { nodeId: 'w1', role: 'worker', clusterId: 'c' },
+  remoteAddress: '',
+  isLocal: false,
+  signal: new AbortController().signal,
+  metadata: {},
+}
+
 test('an attached container gets an address, and a task on its own node even if that is drained', async () => {
   await using world = await setUp()
   const answer = await world.attach({})
@@ -70,12 +78,12 @@ test('attaching to a full network fails after a timeout, and leaves no task behi
 
 test('attaching to a missing or non-attachable network is refused', async () => {
   await using world = await setUp()
-  assert.throws(() => world.attacher.find({ networkRef: 'closed' }), {
+  assert.throws(() => world.attacher.find({ networkRef: 'closed' }, WORKER), {
     kind: 'permission-denied',
     code: 'network-not-attachable',
     message: 'network closed not manually attachable',
   })
-  assert.throws(() => world.attacher.find({ networkRef: 'nowhere' }), { code: 'object-not-found' })
+  assert.throws(() => world.attacher.find({ networkRef: 'nowhere' }, WORKER), { code: 'object-not-found' })
   await assert.rejects(world.attach({ networkRef: 'closed' }), { code: 'network-not-attachable' })
 })
 
@@ -106,18 +114,11 @@ async function setUp(): Promise<World> {
   const loop = new ReconcileLoop({ store, reconciler: new Allocator(), clock, logger })
   loop.start()
   const attacher = new NetworkAttacher({ store, clock, random: new SeededRandom(1), logger })
-  const context: RpcContext = {
-    identity: { nodeId: 'w1', role: 'worker', clusterId: 'c' },
-    remoteAddress: '',
-    isLocal: false,
-    signal: new AbortController().signal,
-    metadata: {},
-  }
   return {
     store,
     clock,
     attacher,
-    attach: request => attacher.attach({ ...REQUEST, ...request }, context),
+    attach: request => attacher.attach({ ...REQUEST, ...request }, WORKER),
     [Symbol.asyncDispose]: () => loop[Symbol.asyncDispose](),
   }
 }

@@ -6,7 +6,8 @@ import type {
   FindNetworkResponse,
 } from '../src/api/generated/dispatcher.ts'
 import type { Network, Task } from '../src/api/generated/objects.ts'
-import { isTerminal, stateOf } from '../src/api/swarm/task-state.ts'
+import { isComposeService, stackOf } from '../src/api/swarm/stack.ts'
+import { isTaskLive, isTerminal, stateOf } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import { createId } from '../src/base/ids.ts'
@@ -43,8 +44,8 @@ export class NetworkAttacher {
   }
 
   /** @throws ShoalError `object-not-found` (not-found), `network-not-attachable` (permission-denied) */
-  find(request: FindNetworkRequest): FindNetworkResponse {
-    const { id, spec } = findAttachable(this.#parts.store.view(), request.networkRef)
+  find(request: FindNetworkRequest, context: RpcContext): FindNetworkResponse {
+    const { id, spec } = findAttachable(this.#parts.store.view(), request.networkRef, callerOf(context))
     return { networkId: id, networkName: spec?.annotations?.name ?? '' }
   }
 
@@ -116,15 +117,32 @@ async function untilAllocated(commits: AsyncIterable<StoreCommit>, taskId: strin
   throw new ShoalError('unavailable', 'attachment-gone', 'the attachment was removed while it was made; try again')
 }
 
-function findAttachable(view: StoreView, ref: string): Network {
+/**
+ * Under Compose, any container may join a project's network. Here only those of nodes that have access anyway may, so
+ * that the socket of one worker does not open the networks of all projects.
+ */
+function findAttachable(view: StoreView, ref: string, nodeId: string): Network {
   const network = findObject(view, 'network', ref)
-  if (network.spec?.attachable !== true)
-    throw new ShoalError(
-      'permission-denied',
-      'network-not-attachable',
-      `network ${network.spec?.annotations?.name ?? ref} not manually attachable`,
-    )
-  return network
+  if (network.spec?.attachable === true) return network
+  const isOfProject = isProjectNetwork(view, network)
+  if (isOfProject && hasAccess(view, nodeId, network)) return network
+  const where = isOfProject ? ' on a worker that runs none of its tasks' : ''
+  throw new ShoalError(
+    'permission-denied',
+    'network-not-attachable',
+    `network ${network.spec?.annotations?.name ?? ref} not manually attachable${where}`,
+  )
+}
+
+function isProjectNetwork(view: StoreView, { id, spec }: Network): boolean {
+  const stack = stackOf(spec?.annotations)
+  const users = [...view.servicesOnNetwork(id)].map(service => service.spec?.annotations)
+  return stack !== undefined && users.some(user => isComposeService(user) && stackOf(user) === stack)
+}
+
+function hasAccess(view: StoreView, nodeId: string, { id }: Network): boolean {
+  const isOnNetwork = (task: Task): boolean => isTaskLive(task) && task.networks.some(each => each.networkId === id)
+  return view.get('node', nodeId)?.role === 'manager' || [...view.tasksOfNode(nodeId)].some(isOnNetwork)
 }
 
 /** The requested addresses, IPv4 first. */
@@ -137,7 +155,7 @@ function createAttachment(
   request: AttachNetworkRequest & { readonly nodeId: string; readonly taskId: string; readonly nowMs: number },
 ): Network {
   const { containerId, nodeId, taskId, nowMs, names, hostname } = request
-  const network = findAttachable(tx, request.networkRef)
+  const network = findAttachable(tx, request.networkRef, nodeId)
   for (const old of tx.tasksOfNode(nodeId)) {
     if (
       old.spec?.attachment?.containerId === containerId &&

@@ -244,7 +244,7 @@ function registerDispatcher(server: Server, { gate, attacher }: ManagerServices)
 
   server.handle(
     RESOURCE_ALLOCATOR_RPC.findNetwork,
-    unaryHandler(async request => attacher.find(request)),
+    unaryHandler(async (request, context) => attacher.find(request, context)),
   )
   server.handle(
     RESOURCE_ALLOCATOR_RPC.attachNetwork,

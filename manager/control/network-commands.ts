@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { MTU_OPTION } from '../../src/api/swarm/defaults.ts'
-import type { Network } from '../../src/api/generated/objects.ts'
+import type { Network, Task } from '../../src/api/generated/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { isAtMost, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { validateIsolation } from '../../src/api/swarm/labels/network-labels.ts'
@@ -80,8 +80,16 @@ export function removeNetwork(tx: StoreTx, ref: string): void {
     const name = task.annotations?.name ?? task.id
     throw inUse(`network ${network.id} is in use by the one-off task ${name}; \`shoal task rm ${name}\` ends it`)
   }
-  if (task !== undefined) throw inUse(`network ${network.id} is in use by task ${task.id}`)
+  if (task !== undefined) throw inUse(`network ${network.id} is in use by task ${task.id}${containerText(tx, task)}`)
   tx.remove('network', network.id)
+}
+
+/** Names the plain container that a task attaches, since no list of tasks shows it. */
+function containerText(view: StoreView, { spec, nodeId }: Task): string {
+  if (spec?.attachment === undefined) return ''
+  const { names, containerId } = spec.attachment
+  const node = view.get('node', nodeId)?.description?.hostname ?? nodeId
+  return ` (the container ${names[0] ?? containerId} on node ${node})`
 }
 
 function validateShape(spec: NetworkSpec): void {

@@ -31,6 +31,8 @@ const TEXTS = {
   // Details of errors whose code alone says too little.
   /** `port-in-use`: the refused service, and the service that has the port. */
   portConflict: /service (\S+): port .* by service '([^']*)'/,
+  /** `network-in-use`: the plain container that is attached, with its node. */
+  attachedContainer: /is in use by task \S+ \((the container .*)\)/,
   /** `port-unreachable`: the container runs, but does not accept the connection. */
   portClosed: /TCP port/,
   /** A log search that found nothing: the clause about the nodes that could not be asked. */

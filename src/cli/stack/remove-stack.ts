@@ -1,20 +1,27 @@
 import { poll } from '../../base/async/poll.ts'
+import { captureText, hasText } from '../../client/error-text.ts'
 import { print, type CliContext } from '../cli-context.ts'
 import { isShoalServer, stackFilter, stackPath, stackServices } from './stack-services.ts'
 
 const REMOVAL_POLL_MS = 200
 const SILENT_WAIT_MS = 30_000
 
-/** Removes all objects of a stack. A missing stack is no error, since scripts repeat the removal. */
+/**
+ * Removes all objects of a stack. A missing stack is no error, since scripts repeat the removal.
+ * @param sparesAttached keep the networks that plain containers have joined, as Compose does, instead of failing
+ */
 export async function removeStack(
   context: CliContext,
   name: string,
   wait: boolean,
-  { mayBeEmpty = false } = {},
+  { mayBeEmpty = false, sparesAttached = false } = {},
 ): Promise<void> {
   const api = context.api()
   const hasRemoved = (await isShoalServer(context))
-    ? await removeAtomically(context, name)
+    ? await removeAtomically(context, name).catch(async (error: unknown) => {
+        if (!sparesAttached || !hasText(error, 'attachedContainer')) throw error
+        return removeOneByOne(context, name)
+      })
     : await removeOneByOne(context, name)
   if (!hasRemoved && !mayBeEmpty) context.stderr.write(`Nothing found in stack: ${name}\n`)
   const isGone = async (): Promise<boolean> => (await api.get('/tasks', { filters: stackFilter(name) })).length === 0
@@ -50,7 +57,11 @@ async function removeOneByOne(context: CliContext, name: string): Promise<boolea
   ]
   for (const [kind, id = '', objectName = ''] of all) {
     print(context, `Removing ${kind} ${objectName}`)
-    await api.delete(`/${kind}s/${id}`)
+    await api.delete(`/${kind}s/${id}`).catch((error: unknown) => {
+      const [container] = captureText(error, 'attachedContainer')
+      if (container === undefined) throw error
+      print(context, `Keeping network ${objectName}: ${container} is attached to it`)
+    })
   }
   return all.length > 0
 }

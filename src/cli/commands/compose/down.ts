@@ -56,7 +56,8 @@ export const COMPOSE_DOWN = command({
       ({ name }) => words.length === 0 || mounted.includes(name),
     )
     await removeInOrder(folder, leaving)
-    if (words.length + kept.length === 0) await removeStack(context, stack, true, { mayBeEmpty: leaving.length > 0 })
+    if (words.length + kept.length === 0)
+      await removeStack(context, stack, true, { mayBeEmpty: leaving.length > 0, sparesAttached: true })
     for (const { service, reason } of kept) print(context, `Keeping service ${service.Spec?.Name}: ${reason}`)
     await removeVolumes(context, volumes)
     const spared = new Set(flags.volumes ? [] : mounted)
