@@ -11,6 +11,7 @@ import type { OciMount, OciProcess, SpecInput } from '../../runtime/oci-spec.ts'
 import { buildProcess } from '../../runtime/oci-spec.ts'
 import { limitingControllers } from '../create/host-facts.ts'
 import { makeStandardFiles } from './standard-files.ts'
+import { withTmpfsModes } from './tmpfs-modes.ts'
 import { makeDirectoryInRoot, readInRoot } from '../../runtime/path-in-root.ts'
 import { seccompOf, securityOptions } from '../../runtime/security-options.ts'
 import { lookUpUser, type LookedUpUser } from '../../runtime/user-lookup.ts'
@@ -53,7 +54,7 @@ export async function planStart(record: ContainerRecord, context: StartContext):
   const owner = context.userns === undefined ? undefined : rootOf(context.userns.ids)
   if (cwd !== '/') await makeDirectoryInRoot(context.rootfs, cwd, owner)
   makeStandardFiles(context.rootfs, owner)
-  return specInput(record, user, context)
+  return specInput(record, user, { ...context, mounts: withTmpfsModes(context.mounts, context.rootfs, user.uid) })
 }
 
 /** What a process is made from: a container, or a step of a build. */
