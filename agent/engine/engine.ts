@@ -49,6 +49,8 @@ export interface Engine extends AsyncDisposable {
 
 export interface CreateContainerRequest {
   readonly name?: string
+  /** Names that also find the container while it runs. They are not reserved, and not shown. */
+  readonly otherNames?: readonly string[]
   readonly config: ContainerConfig
   readonly hostConfig?: HostConfig
   readonly networkingConfig?: NetworkingConfig

@@ -11,6 +11,7 @@ import { gpuIdIn } from '../../src/api/engine/gpu-names.ts'
 import { stopGraceMsOf } from '../../src/api/swarm/defaults.ts'
 import { GATEWAY_PRIORITY, hostIpsOf, LINK_LOCAL_IPS, listOption } from '../../src/api/swarm/host/endpoint-options.ts'
 import { isGpu, withAssignedGpus } from '../../src/api/swarm/host/gpus.ts'
+import { composeNamesOf } from '../../src/api/swarm/labels/compose-names.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { COMPOSE_SERVICE_LABEL, isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
@@ -49,8 +50,10 @@ export function containerRequest(
       'runtime-not-supported',
       `task ${task.id} is no container: only containers are supported`,
     )
+  const otherNames = composeNamesOf(task)
   return {
     name: task.annotations?.name ?? task.id,
+    ...(otherNames.length > 0 && { otherNames }),
     config: containerConfig(task, spec, context),
     hostConfig: hostConfig(task, spec, context, files),
     networkingConfig: { EndpointsConfig: endpoints(task) },
@@ -306,7 +309,8 @@ function ownNames({ serviceAnnotations, networks, oneOff }: Task, { host }: Cont
   if (name === undefined || oneOff !== undefined) return []
   const network = networks.find(({ aliases }) => aliases.includes(name))
   const address = network?.addresses[0] ?? network?.address6
-  return address === undefined ? [] : [name, ...(host?.aliases ?? [])].map(each => `${each}:${withoutMask(address)}`)
+  const names = new Set([name, ...(host?.aliases ?? [])])
+  return address === undefined ? [] : [...names].map(each => `${each}:${withoutMask(address)}`)
 }
 
 /** From "ip name [alias …]", the form of /etc/hosts. Aliases are dropped. */

@@ -21,7 +21,7 @@ import type { StoreView } from '../store/object-store.ts'
 import { whenCompleted } from '../start-order/condition.ts'
 import { countedServices } from '../start-order/responders.ts'
 import { encryptionFor, networkEncryption } from './network-encryption.ts'
-import { groupOf, publicAliases, removedServices, withReach } from './network-services.ts'
+import { groupOf, publicAliases, publicReplicaNames, removedServices, withReach } from './network-services.ts'
 import { servedPorts } from './served-ports.ts'
 
 /** The part of the store that tables are built from. */
@@ -66,7 +66,7 @@ export function buildSharedTable(
 ): SharedTable {
   const isOverlay = isOverlayNetwork(network)
   // Other drivers keep their endpoints on each host (D-925).
-  const endpoints = isOverlay ? endpointsOf(view, network.id, tasks, known.endpoints) : []
+  const endpoints = isOverlay ? endpointsOf(view, network, tasks, known.endpoints) : []
   const members = view.nodesOnNetwork(network.id)
   for (const node of members) if (!known.nodes.has(node)) known.nodes.set(node, nodeOf(node, network.id))
   const [config, ...added] = network.state?.ipam?.configs ?? []
@@ -133,7 +133,7 @@ function isOverlayNetwork({ state }: Network): boolean {
 
 function endpointsOf(
   view: NetworkObjects,
-  networkId: string,
+  network: Network,
   tasks: Iterable<Task>,
   known: KnownEntries['endpoints'],
 ): NetworkEndpoint[] {
@@ -143,7 +143,7 @@ function endpointsOf(
     const node = task.nodeId === '' ? undefined : view.get('node', task.nodeId)
     if (node === undefined || !isTaskLive(task)) continue
     const before = known.get(task)
-    const endpoint = before?.node === node ? before.endpoint : endpointOf(networkId, task, node)
+    const endpoint = before?.node === node ? before.endpoint : endpointOf(network, task, node)
     if (endpoint === undefined) continue
     if (endpoint !== before?.endpoint) known.set(task, { node, endpoint })
     endpoints.push(!endpoint.ready && isNamedEarly(view, task, node) ? { ...endpoint, namedEarly: true } : endpoint)
@@ -174,8 +174,8 @@ function isNamedEarly(view: NetworkObjects, task: Task, node: Node): boolean {
   return orReason(() => readEarlyNamesLabel(view.get('service', task.serviceId)?.spec?.annotations?.labels)) === true
 }
 
-function endpointOf(networkId: string, task: Task, node: Node): NetworkEndpoint | undefined {
-  const attachment = task.networks.find(each => each.networkId === networkId)
+function endpointOf(network: Network, task: Task, node: Node): NetworkEndpoint | undefined {
+  const attachment = task.networks.find(each => each.networkId === network.id)
   if (attachment === undefined || !hasAddress(attachment)) return undefined
   const hostname = task.spec?.attachment === undefined ? hostnameOf(task, node) : task.spec.attachment.hostname
   return {
@@ -185,7 +185,7 @@ function endpointOf(networkId: string, task: Task, node: Node): NetworkEndpoint 
     ...addressesOf(attachment),
     nodeId: task.nodeId,
     dataAddress: dataAddressOf(node),
-    names: namesOf(task),
+    names: [...namesOf(task), ...publicReplicaNames(network, task)],
     ready: isTaskServing(task) && isTaskDesired(task) && !isOneOff(task) && node.status?.state !== 'down',
     ...(task.slot > 0 && task.jobIteration === undefined && !isOneOff(task) ? { slot: task.slot } : {}),
     ...(node.status?.state === 'down' ? { lost: true } : {}),

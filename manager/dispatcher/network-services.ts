@@ -2,6 +2,7 @@ import type { NetworkService } from '../../src/api/generated/dispatcher.ts'
 import type { Network, Task } from '../../src/api/generated/objects.ts'
 import type { Annotations } from '../../src/api/generated/specs.ts'
 import { patternMatcher } from '../../src/api/swarm/constraint-values.ts'
+import { replicaNameOf } from '../../src/api/swarm/labels/compose-names.ts'
 import { ISOLATION_OPTION, readReachesLabel } from '../../src/api/swarm/labels/network-labels.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { originOf } from '../../src/api/swarm/one-off.ts'
@@ -26,10 +27,19 @@ export function publicAliases(
   annotations: Annotations | undefined,
   aliases: readonly string[],
 ): readonly string[] {
-  const { group, nameInGroup } = groupOf(annotations)
-  const owner = network.spec?.annotations
-  const isGuest = group !== stackOf(owner) && isInScope(scopeIn(owner, SHARED_WITH), group)
-  return isGuest ? aliases.filter(alias => alias !== nameInGroup) : aliases
+  const { nameInGroup } = groupOf(annotations)
+  return isGuest(network, annotations) ? aliases.filter(alias => alias !== nameInGroup) : aliases
+}
+
+/** Compose's name for a task's container. A guest has none: `shop-prod-db-1` could be of `shop` or of `shop-prod`. */
+export function publicReplicaNames(network: Network, task: Task): readonly string[] {
+  const name = replicaNameOf(task)
+  return name === undefined || isGuest(network, task.serviceAnnotations) ? [] : [name]
+}
+
+function isGuest(network: Network, annotations: Annotations | undefined): boolean {
+  const [group, owner] = [stackOf(annotations), network.spec?.annotations]
+  return group !== stackOf(owner) && isInScope(scopeIn(owner, SHARED_WITH), group)
 }
 
 /**

@@ -24,11 +24,14 @@ export async function listContainers(
   }
   const ancestors =
     filters['ancestor'] === undefined ? undefined : new Set(filters['ancestor'].map(ref => images.find(ref)?.id ?? ''))
+  const fitsName = namePatterns(filters['name'])
+  const named = [...table.otherNames()].filter(([name]) => fitsName(`/${name}`) || fitsName(name))
   const facts = {
     ancestors,
     beforeMs: createdMs('before'),
     sinceMs: createdMs('since'),
-    fitsName: namePatterns(filters['name']),
+    fitsName,
+    namedIds: new Set(named.map(([, { id }]) => id)),
   }
   const limit = options.limit !== undefined && options.limit > 0 ? options.limit : Infinity
   const all =

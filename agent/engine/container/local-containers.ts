@@ -96,7 +96,7 @@ export class LocalContainers implements Containers {
   }
 
   async stop(ref: string, options: { readonly signal?: string; readonly timeoutSeconds?: number } = {}): Promise<void> {
-    await this.#options.lifecycle.stop(this.#get(ref), options)
+    await this.#options.lifecycle.stop(this.#options.table.getOwn(ref), options)
   }
 
   async restart(
@@ -121,7 +121,7 @@ export class LocalContainers implements Containers {
   }
 
   async rename(ref: string, name: string): Promise<void> {
-    const container = this.#get(ref)
+    const container = this.#options.table.getOwn(ref)
     const { table } = this.#options
     if (name === '') throw new ShoalError('invalid-argument', 'invalid-name', 'Neither old nor new names may be empty')
     const next = await explained(RENAME, () => checkName(name, '/'))
@@ -155,7 +155,7 @@ export class LocalContainers implements Containers {
   }
 
   async remove(ref: string, options: { readonly force?: boolean; readonly volumes?: boolean } = {}): Promise<void> {
-    const container = this.#get(ref)
+    const container = this.#options.table.getOwn(ref)
     await explained(`cannot remove container ${JSON.stringify(ref)}`, () =>
       this.#options.lifecycle.remove(container, options),
     )
@@ -328,7 +328,7 @@ export class LocalContainers implements Containers {
 
   async update(ref: string, changes: Partial<HostConfig>): Promise<{ readonly Warnings: readonly string[] }> {
     const { lifecycle, creator } = this.#options
-    const container = this.#get(ref)
+    const container = this.#options.table.getOwn(ref)
     return container.lock.run(async () => {
       refuseRemoved(container, 'update')
       const before = container.record.hostConfig

@@ -1,4 +1,5 @@
 /** Lets container commands accept service names, and suggests the right command where they cannot. */
+import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { poll } from '../../base/async/poll.ts'
@@ -33,6 +34,21 @@ export async function fallBackToService(context: CliContext, name: string, error
   const service = isMissing ? serviceCalled(await listServices(context), name) : undefined
   if (service === undefined) throw error
   return service
+}
+
+/**
+ * The service that `name` stands for, if the engine has found this container by its `container_name`. The engine knows
+ * only one node's tasks, and not whether a rollout is about to replace them.
+ */
+export async function serviceBehind(
+  context: CliContext,
+  name: string,
+  { Id = '', Name = '', Config }: ContainerInspectResponse = {},
+): Promise<Service | undefined> {
+  const isOwnName = Id.startsWith(name) || `${Name}.`.startsWith(`/${name}.`)
+  const id = isOwnName ? undefined : Config?.Labels?.['com.docker.swarm.service.id']
+  const service = id === undefined ? undefined : serviceCalled(await listServices(context), name)
+  return service?.ID === id ? service : undefined
 }
 
 /** Finds a service by its name, or by its Compose `container_name` if that is unique. */
@@ -138,6 +154,6 @@ async function listServices(context: CliContext): Promise<readonly Service[]> {
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
   return context
     .api()
-    .json('GET', '/services', { query: { rollout: true }, signal })
+    .json('GET', '/services', { query: { status: true, rollout: true }, signal })
     .catch(() => [])
 }

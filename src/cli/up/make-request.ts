@@ -60,7 +60,9 @@ export async function makeRequest(
     const isForced = failed.has(spec.Name) || options.recreates(key)
     const before = running.find(({ Spec }) => Spec?.Name === spec.Name)
     const completeSpec = specWithImageVolumes === undefined ? spec : withMountsOf(spec, specWithImageVolumes)
-    return isForced ? withForceUpdate(completeSpec, before) : completeSpec
+    const isNamedAlike = model.services[key]?.container_name === key
+    const named = isNamedAlike ? withContainerName(completeSpec, key, isForced ? undefined : before) : completeSpec
+    return isForced ? withForceUpdate(named, before) : named
   })
   return { ...pinned, Services: services, File: writeStack(final) }
 }
@@ -75,6 +77,17 @@ function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackC
   ]
   const ContainerSpec = { ...spec.TaskTemplate?.ContainerSpec, Mounts }
   return { ...spec, UpdateConfig, RollbackConfig, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }
+}
+
+/**
+ * Adds a `container_name` that is also the service's name, and so no alias. A service that was deployed without it gets
+ * it with its next image, since it would replace the tasks.
+ */
+function withContainerName(spec: ServiceSpec, name: string, before: Service | undefined): ServiceSpec {
+  const [wanted, deployed] = [spec, before?.Spec].map(each => each?.TaskTemplate?.ContainerSpec)
+  if (deployed?.Image === wanted?.Image && deployed?.HostConfig?.Aliases?.[0] !== name) return spec
+  const HostConfig = { ...wanted?.HostConfig, Aliases: [name, ...(wanted?.HostConfig?.Aliases ?? [])] }
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { ...wanted, HostConfig } } }
 }
 
 /** Increments ForceUpdate, so that a deployed service gets new tasks even if nothing else changes. */

@@ -123,7 +123,7 @@ const SERVICE_KEYS: readonly Group[] = [
   ['shoal', 'scale', 'as deploy.replicas'],
   ['shoal', 'platform', 'only nodes of this platform'],
   ['shoal', 'pull_policy', 'always, missing and never are --resolve-image always, changed and never'],
-  ['shoal', 'container_name', 'becomes a network alias; containers are named after their tasks'],
+  ['shoal', 'container_name', 'becomes a network alias; containers are listed by task name'],
   ['shoal', 'links', 'becomes a network alias of the other service, which starts first in Compose-only files'],
   ['shoal', 'expose', 'all ports are reachable on a cluster network; `shoal up` waits for these in updates'],
   ['shoal', 'domainname dns_opt group_add annotations runtime storage_opt oom_score_adj', ''],

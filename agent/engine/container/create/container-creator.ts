@@ -151,6 +151,7 @@ export class ContainerCreator {
       )
       const record: ContainerRecord = {
         ...base,
+        ...(request.otherNames !== undefined && { otherNames: request.otherNames }),
         created: isoTime(this.#options.clock.nowMs()),
         imageId: image.id,
         diffIds: image.diffIds,

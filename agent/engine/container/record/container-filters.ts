@@ -35,6 +35,8 @@ export interface FilterFacts {
   readonly sinceMs: number | undefined
   /** The compiled patterns of `name`. */
   readonly fitsName?: (name: string) => boolean
+  /** The ids of the containers that `name` finds by another name than their own. */
+  readonly namedIds?: ReadonlySet<string>
 }
 
 /** @throws `invalid-filter` (invalid-argument) */
@@ -70,7 +72,7 @@ export function matchesFilters(record: ContainerRecord, filters: Filters, facts:
   const fitsName = facts.fitsName ?? namePatterns(filters['name'])
   return (
     any('id', value => record.id.startsWith(value)) &&
-    (fitsName(`/${record.name}`) || fitsName(record.name)) &&
+    (fitsName(`/${record.name}`) || fitsName(record.name) || facts.namedIds?.has(record.id) === true) &&
     matchesLabels(filters['label'], record.config.Labels) &&
     matchesLabels(filters['annotation'], record.hostConfig.Annotations) &&
     any('status', value => record.state.status === value) &&

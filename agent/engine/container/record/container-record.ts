@@ -15,6 +15,8 @@ export interface ContainerRecord {
   readonly id: string
   /** Without the leading slash. */
   readonly name: string
+  /** See `ContainerTable.otherNames()`. */
+  readonly otherNames?: readonly string[]
   readonly created: string
   readonly imageId: string
   readonly diffIds: readonly string[]

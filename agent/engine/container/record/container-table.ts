@@ -2,15 +2,17 @@ import { rmSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
+import { groupBy } from '../../../../src/base/group-by.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import { damagedRecord, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../../disk/durable-file.ts'
 import { removeSmall } from '../../../disk/remove-tree.ts'
 import { Container } from './container.ts'
-import type { ContainerRecord } from './container-record.ts'
+import { isUp, type ContainerRecord } from './container-record.ts'
 import { bridgeLinks } from './bridge-links.ts'
 import { isSoundRecord } from './sound-record.ts'
 
 const REMOVE_TRIES_MAX = 5
+const SERVICE_LABEL = 'com.docker.swarm.service.name'
 
 /** All containers of the engine, by id and name. Each has a folder with container.json, logs and hosts. */
 export class ContainerTable {
@@ -68,7 +70,28 @@ export class ContainerTable {
     return this.#names.has(name)
   }
 
+  /**
+   * The running containers by their other names, without the names that a container has as its own. The newest task of
+   * a service gets a name. If several services claim it, none does.
+   */
+  otherNames(): ReadonlyMap<string, Container> {
+    const claims = this.all()
+      .filter(({ state }) => isUp(state))
+      .sort((a, b) => Date.parse(b.record.created) - Date.parse(a.record.created))
+      .flatMap(container => (container.record.otherNames ?? []).map(name => ({ name, container })))
+    const found = new Map<string, Container>()
+    for (const [name, rivals] of groupBy(claims, claim => claim.name)) {
+      const services = new Set(rivals.map(({ container }) => container.record.config.Labels?.[SERVICE_LABEL]))
+      if (rivals[0] !== undefined && services.size === 1 && !this.hasName(name)) found.set(name, rivals[0].container)
+    }
+    return found
+  }
+
   find(ref: string): Container | undefined {
+    return this.#findOwn(ref) ?? this.otherNames().get(ref.replace(/^\//, ''))
+  }
+
+  #findOwn(ref: string): Container | undefined {
     const exact = this.#containers.get(ref) ?? this.#containers.get(this.#names.get(ref.replace(/^\//, '')) ?? '')
     if (exact === undefined && ref.includes('/')) return this.findLink(ref)?.target
     if (exact !== undefined || !/^[0-9a-f]{1,63}$/.test(ref)) return exact
@@ -91,9 +114,15 @@ export class ContainerTable {
 
   /** @throws `no-such-container` (not-found) */
   get(ref: string): Container {
-    const container = this.find(ref)
-    if (container === undefined) throw new ShoalError('not-found', 'no-such-container', `No such container: ${ref}`)
-    return container
+    return this.find(ref) ?? throwNoSuchContainer(ref)
+  }
+
+  /**
+   * As get(), but not by other names. For changes that the managers would undo: a script that stops `db` to copy its
+   * files would copy those of the next task.
+   */
+  getOwn(ref: string): Container {
+    return this.#findOwn(ref) ?? throwNoSuchContainer(ref)
   }
 
   /** Reserves a name, so that no concurrent create or rename takes it. @throws `name-in-use` (conflict) */
@@ -151,4 +180,8 @@ export class ContainerTable {
   #path(id: string): string {
     return join(this.directory(id), 'container.json')
   }
+}
+
+function throwNoSuchContainer(ref: string): never {
+  throw new ShoalError('not-found', 'no-such-container', `No such container: ${ref}`)
 }

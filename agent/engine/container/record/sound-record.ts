@@ -18,7 +18,13 @@ const RECORD: Shape = {
   restartCount: 'number',
   stoppedByUser: 'boolean',
 }
-const OPTIONAL: Shape = { sandbox: 'object', updating: 'object', hasLeftMode: 'boolean', appArmorProfile: 'string' }
+const OPTIONAL: Shape = {
+  otherNames: 'strings',
+  sandbox: 'object',
+  updating: 'object',
+  hasLeftMode: 'boolean',
+  appArmorProfile: 'string',
+}
 const STATE: Shape = {
   status: 'string',
   pid: 'number',

@@ -3,7 +3,7 @@ import { command } from '../../command/command.ts'
 import { text, texts, toggle } from '../../command/flag.ts'
 import { environmentOf } from '../../container/key-value-files.ts'
 import { readUserSettings } from '../../container/user-settings.ts'
-import { firstContainerOf, fallBackToService } from '../../service/service-names.ts'
+import { firstContainerOf, fallBackToService, serviceBehind } from '../../service/service-names.ts'
 import { detachKeysOf, relayStdio } from '../../terminal/relay-stdio.ts'
 import { consoleSize, forwardResizes } from '../../terminal/window.ts'
 import { containerPath } from '../../container/container-path.ts'
@@ -46,9 +46,14 @@ export const CONTAINER_EXEC = command({
     }
     const create = (container: string): Promise<{ readonly Id: string }> =>
       api.post(`${containerPath(container)}/exec`, body)
-    const { Id: id } = await create(name).catch(async (error: unknown) =>
-      create(await firstContainerOf(context, await fallBackToService(context, name, error))),
-    )
+    const [created, container] = await Promise.all([
+      create(name).catch(async (error: unknown) =>
+        create(await firstContainerOf(context, await fallBackToService(context, name, error))),
+      ),
+      api.get(`${containerPath(name)}/json`).catch(() => undefined),
+    ])
+    const service = await serviceBehind(context, name, container)
+    const { Id: id } = service === undefined ? created : await create(await firstContainerOf(context, service))
     if (flags.detach) {
       await api.post(`/exec/${id}/start`, { Detach: true, Tty: flags.tty })
       return

@@ -1,9 +1,10 @@
 import type { ContainerInspectResponse } from '../../../api/engine/engine-json.ts'
+import type { Service } from '../../../api/engine/swarm-json.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
 import { delegate } from '../../command/parse.ts'
-import { fallBackToService } from '../../service/service-names.ts'
+import { fallBackToService, serviceBehind } from '../../service/service-names.ts'
 import { copyOutput } from '../../terminal/relay-stdio.ts'
 import { containerPath } from '../../container/container-path.ts'
 
@@ -21,13 +22,16 @@ export const CONTAINER_LOGS = command({
   },
   run: async (context, { words: [name = ''], flags }) => {
     const [path, nowMs] = [containerPath(name), context.clock.nowMs()]
+    const showService = async ({ ID = '' }: Service): Promise<void> =>
+      delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [ID], flags)
     let container: ContainerInspectResponse
     try {
       container = await context.api().get(`${path}/json`)
     } catch (error) {
-      const { ID = '' } = await fallBackToService(context, name, error)
-      return delegate(context, (await import('../service/logs.ts')).SERVICE_LOGS, [ID], flags)
+      return showService(await fallBackToService(context, name, error))
     }
+    const service = await serviceBehind(context, name, container)
+    if (service !== undefined) return showService(service)
     const stream = await context.api().stream('GET', `${path}/logs`, {
       query: {
         stdout: true,
