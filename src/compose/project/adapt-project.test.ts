@@ -527,3 +527,13 @@ test('a folder is a read-only copy for tasks that cannot share a node', async ()
   for (const volume of ['./conf:/etc/app:rw', './uploads:/uploads'])
     assert.match(await resultOf({ web: service(apart, volume) }), /^volume .*which the file does not allow.*add :ro/)
 })
+
+test('a missing folder is not taken for a file by its name', async () => {
+  const { data } = await adapt(mounting('./acme:/etc/acme.sh', './seafile:/opt/seafile', './a.conf/:/a.conf'))
+  assert.deepEqual(
+    data.map(({ content }) => content),
+    ['none', 'none', 'none'],
+  )
+  assert.equal((await adapt(mounting('./acme.sh:/acme.sh:ro'))).folders.length, 1)
+  assert.match(await refusal(mounting('./start.sh:/start.sh')), /does not exist/)
+})

@@ -6,7 +6,7 @@ import type { StackModel } from '../model.ts'
 import type { Reporter } from './reporter.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
 import { slug } from './names.ts'
-import { isDataFile, isWritten, kindOf } from './written-mounts.ts'
+import { isDataFile, isMeantAsFolder, isWritten, kindOf } from './written-mounts.ts'
 
 export interface MountRules {
   /** The folder of the first Compose file. */
@@ -99,7 +99,8 @@ export function decideMount(
 export function emptyShipment(mount: MountModel, rules: MountRules, reporter: Reporter): Shipment | undefined {
   const { source = '', target = '', relative, bind } = mount
   if (relative === undefined || rules.usesStackSemantics === true || bind?.create_host_path === false) return undefined
-  if (mount.read_only !== true || FILE_NAME.test(target) || FILE_NAME.test(source)) return undefined
+  const isFile = (FILE_NAME.test(target) || FILE_NAME.test(source)) && !isMeantAsFolder(mount)
+  if (mount.read_only !== true || isFile) return undefined
   const isWrittenBy = (other: WrittenSource): boolean =>
     isWithin(other.source, source) || isWithin(source, other.source)
   if (kindOf(source) !== 'missing' || rules.written.some(isWrittenBy)) return undefined

@@ -15,6 +15,8 @@ const DATABASE_FOLDER = /(^|[-_.])(postgres(ql)?|mysql|mariadb|mongo(db)?|redis)
  * Compose would create one in its place.
  */
 const CONFIG_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
+/** Names of folders that look like those of files. */
+const FOLDER_NAME = /(^|\/)(\.?acme\.sh|seafile|profile|file)\/*$/
 
 /** By a service's name in the file: the targets at which its deployed version mounts a read-only copy. */
 export type DeployedCopies = ReadonlyMap<string, readonly string[]>
@@ -28,10 +30,15 @@ export function isWritten(mount: MountModel, copies: ReadonlySet<string>): boole
   const { source = '', target = '', relative, read_only: isReadOnly } = mount
   if (relative === undefined || isReadOnly === true) return false
   const kind = kindOf(source)
-  if (kind === 'missing') return !CONFIG_FILE.test(target)
+  if (kind === 'missing') return !CONFIG_FILE.test(target) || isMeantAsFolder(mount)
   if (relative.asksToWrite || kind === 'other') return true
   if (kind === 'folder') return !copies.has(source)
   return isDataFile(source) || isDataFile(target) || (statSync(source).size === 0 && !CONFIG_FILE.test(target))
+}
+
+/** Whether a missing source is a folder although its mount has a name like a file's. */
+export function isMeantAsFolder({ target = '', relative }: MountModel): boolean {
+  return FOLDER_NAME.test(target) || relative?.path.endsWith('/') === true
 }
 
 /**
