@@ -10,6 +10,7 @@ import type { StackModel } from '../../compose/model.ts'
 import type { Project, ProjectOptions } from '../../compose/project/adapt-project.ts'
 import { pathsOnlyRead } from '../../compose/project/common-paths.ts'
 import type { HostNodes } from '../../compose/project/host-data.ts'
+import { gatewayNamesOf } from '../../compose/project/host-gateway.ts'
 import { hasDockerSocket, hostPathsOf } from '../../compose/project/ties.ts'
 import { MISSING_FOLDER } from '../../compose/project/relative-mounts.ts'
 import type { DeployedCopies } from '../../compose/project/written-mounts.ts'
@@ -41,6 +42,7 @@ export async function readDeployedConstraints(
   const deployedPaths = running.flatMap(({ Spec }) => writableHostPaths(Spec))
   const needsNodes =
     deployedPaths.length > 0 ||
+    hasGateway(model) ||
     Object.values(model.services).some(service => hostPathsOf(service).length > 0 || hasDockerSocket(service))
   const [unchanged, hostNodes] = await Promise.all([
     servicesToKeepUnchanged(context, stack, model, running),
@@ -100,16 +102,13 @@ async function readHostNodes(
   removed: RemovedServicesJson,
 ): Promise<HostNodes | undefined> {
   const api = context.api()
-  const nodes = await api.get('/nodes').catch((error: unknown) => {
-    // The deployer role may neither list nodes nor mount host paths. Planning reports that error later.
-    if (error instanceof ShoalError && error.kind === 'permission-denied') return []
-    throw error
-  })
+  const nodes = (await api.get('/nodes').catch(unlessRefused)) ?? []
   const Paths = nodes.length > 1 ? pathsOnlyRead(model) : []
-  const [{ Swarm }, tasks, found] = await Promise.all([
+  const [{ Swarm }, tasks, found, listed] = await Promise.all([
     api.get('/info'),
     tasksOf(context, stack),
     askNodes(context, Paths),
+    nodes.length > 1 && hasGateway(model) ? api.get('/shoal/volumes').catch(unlessRefused) : undefined,
   ])
   const hostnames = new Map(nodes.map(({ ID, Description }) => [ID, Description?.Hostname ?? '']))
   const usable = nodes.filter(({ Spec, Status }) => Spec?.Availability === 'active' && Status?.State === 'ready')
@@ -146,6 +145,11 @@ async function readHostNodes(
       : writableHostPaths(service.Spec).map(path => [path, node] as const)
   })
   const paths = new Map([...Object.entries(removed.PathNodes), ...written])
+  const pins = services.flatMap(service =>
+    pinnedHosts(service.Spec?.TaskTemplate?.Placement?.Constraints ?? []).map(
+      node => [nameInFile(stack, service), node] as const,
+    ),
+  )
   const tied = services.filter(({ Spec }) => Spec?.Labels?.[BESIDE_LABEL]).map(each => nameInFile(stack, each))
   const outdatedManagers = nodes.flatMap(({ Spec, Description: node }) =>
     Spec?.Role === 'manager' && !versionSupports(node?.Engine?.EngineVersion ?? '', 'service-groups')
@@ -157,6 +161,8 @@ async function readHostNodes(
     running,
     writers: new Set(writers),
     readers: new Set(readers),
+    pins: new Map(pins),
+    volumes: listed?.Volumes.map(({ Name, NodeID }) => ({ name: Name, node: hostnames.get(NodeID) ?? '' })),
     tied: new Set(tied),
     outdatedManagers,
     paths,
@@ -164,6 +170,16 @@ async function readHostNodes(
     unpinned: new Map(unpinned),
     first,
   }
+}
+
+/** A deployer may not see all of the cluster. It may mount no host paths either, which planning reports later. */
+function unlessRefused(error: unknown): undefined {
+  if (error instanceof ShoalError && error.kind === 'permission-denied') return undefined
+  throw error
+}
+
+function hasGateway({ services }: StackModel): boolean {
+  return Object.values(services).some(service => gatewayNamesOf(service).length > 0)
 }
 
 /** What the nodes have at host paths. Older managers cannot ask them. */

@@ -13,6 +13,7 @@ import { findCommonReaders, withoutHostPaths } from './common-paths.ts'
 import { withContainersAsServices } from './container-names.ts'
 import { withBoundFolders, withDataVolumes, type DataFolder } from './data-folders.ts'
 import { withConstraint, withHostNodes, type HostNodes } from './host-data.ts'
+import { withGatewayNode } from './host-gateway.ts'
 import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
 import { writtenSources } from './relative-mounts.ts'
@@ -93,7 +94,8 @@ function applyComposeSemantics(
     localNode === undefined
       ? withDataVolumes(withBoundFolders(named, options, faults), options, faults)
       : { model: named, folders: [] }
-  const { model: placed, lines: groups } = place(withVolumes, options, faults, mayChange)
+  const { model: grouped, lines: groups } = place(withVolumes, options, faults, mayChange)
+  const placed = withGatewayNode(withVolumes, grouped, options, faults)
   const written = writtenSources(named, mount => isWritten(mount, options.copies))
   return {
     ...splitVolumesFrom(withClusterNames(withComposeDefaults(shipper.ship(placed, written), mayChange), stack)),

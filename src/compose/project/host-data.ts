@@ -25,6 +25,10 @@ export interface HostNodes {
   readonly found?: ReadonlyMap<string, HostPathStates>
   /** The readers whose deployed version has no pin, each with the sorted host names that it excludes. */
   readonly unpinned?: ReadonlyMap<string, readonly string[]>
+  /** By service: the node that its deployed version is pinned to. */
+  readonly pins?: ReadonlyMap<string, string>
+  /** The cluster's volumes and their nodes; absent without `host-gateway`, or if the user may not list them. */
+  readonly volumes?: readonly { readonly name: string; readonly node: string }[] | undefined
   /** The services whose deployed version already has the managers keep others beside it. */
   readonly tied?: ReadonlySet<string>
   /** Whether the user has asked for new tasks of all services, which may then be on another node. */
