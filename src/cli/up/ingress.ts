@@ -1,10 +1,11 @@
 /** How deployed services are reached: `--host`, the HTTP ingress, certificates and the printed URLs. */
 import type { IngressStatus, IngressRoute } from '../../features/ingress/model.ts'
-import type { EndpointPortConfig, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { EndpointPortConfig, Node, Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { portKey } from '../../api/swarm/address-report.ts'
 import { hostIpsOf } from '../../api/swarm/host/endpoint-options.ts'
 import { routeKey } from '../../api/swarm/http/route-conflicts.ts'
 import { HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
+import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { poll } from '../../base/async/poll.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Endpoint } from '../../client/endpoint.ts'
@@ -214,13 +215,22 @@ function isCertificatePending(state: IngressRoute['State'], { Authority }: Ingre
 /** What was seen along an address of a service, for the brackets behind it; undefined if there is nothing to say. */
 export type ObservedText = (service: string, key: string) => string | undefined
 
+interface AddressFacts {
+  readonly observed: ObservedText
+  readonly isServed: boolean
+  /** By service id: the nodes that have its ports in host mode. */
+  readonly portNodes: ReadonlyMap<string | undefined, readonly Node[]>
+  /** The id of the node that `host` leads to. */
+  readonly hostNode: string | undefined
+}
+
 /** Prints the URLs and published ports of the services, and a hint if a host name is not served yet. */
 export function printAddresses(
   context: CliContext,
   services: readonly Service[],
   ingress: IngressStatus,
   host: string,
-  { observed, isServed }: { readonly observed: ObservedText; readonly isServed: boolean },
+  { observed, isServed, portNodes, hostNode }: AddressFacts,
 ): void {
   const rows = services.flatMap(service => {
     const name = service.Spec?.Name ?? ''
@@ -231,7 +241,12 @@ export function printAddresses(
         .filter(({ PublishedPort }) => PublishedPort)
         .map(port => {
           const seen = observed(name, portKey(port.PublishedPort ?? 0, port.Protocol ?? 'tcp'))
-          return withRemarks(portText(port, service, host), [seen])
+          if (port.PublishMode !== 'host') return withRemarks(portText(port, service, host), [seen])
+          const nodes = portNodes.get(service.ID) ?? []
+          const nodeHost = nodes.some(({ ID }) => ID === hostNode) ? host : asHost(nodes[0]?.Status?.Addr ?? '')
+          const names = nodes.map(({ Description }) => Description?.Hostname ?? '').sort()
+          const where = nodes.length === 0 ? undefined : `on ${someNames(names)}`
+          return withRemarks(portText(port, service, nodeHost), [where, seen])
         }),
     ]
     return [...new Set(texts)].map(text => [name, text] as const)
@@ -251,8 +266,11 @@ export function printAddresses(
 
 /** The host to print in URLs: the endpoint's host, or the node's address if that host may be an ssh alias. */
 export function hostOf(endpoint: Endpoint, nodeAddress: string): string {
-  const host = 'host' in endpoint && /[.:]/.test(endpoint.host) ? endpoint.host : nodeAddress
-  return host.includes(':') ? `[${host}]` : host
+  return asHost('host' in endpoint && /[.:]/.test(endpoint.host) ? endpoint.host : nodeAddress)
+}
+
+function asHost(address: string): string {
+  return address.includes(':') ? `[${address}]` : address
 }
 
 export function keyOf({ Host, Path, IsExact }: IngressRoute): string {
@@ -284,7 +302,7 @@ function portText(
     ip => !['0.0.0.0', '::'].includes(ip),
   )
   if (bound.length > 0) return `port ${PublishedPort}/${Protocol} of ${bound.join(', ')}, on the nodes`
-  if (PublishMode === 'host') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
+  if (PublishMode === 'host' && host === '') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
   const scheme = Protocol === 'tcp' ? schemeOf(PublishedPort, TargetPort) : undefined
   return scheme === undefined ? `${host}:${PublishedPort}/${Protocol}` : `${scheme}://${host}:${PublishedPort}/`
 }

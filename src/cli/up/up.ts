@@ -47,6 +47,7 @@ import { unsupportedWarnings } from './compose-settings.ts'
 import { changedContext, connectionLost, isOutage, openCluster, reconnecting, type Cluster } from './connection.ts'
 import { readDeployedConstraints } from './deployed-constraints.ts'
 import { withExistingImages } from './existing-images.ts'
+import { readPortNodes } from './host-ports.ts'
 import {
   awaitCertificates,
   hostOf,
@@ -540,6 +541,8 @@ async function printOutcome(
     observed: (service, key) =>
       isObserved && outcome.services.includes(service) ? observedText(seen, service, key) : undefined,
     isServed: seen?.Report?.Fault?.Service !== '',
+    portNodes: await readPortNodes(context, stack, services),
+    hostNode: start.info.Swarm?.NodeID,
   })
   for (const warning of proxyWarnings(seen?.Report)) printError(context, warning)
   // `up` picked this Docker context without the user selecting it, so other commands would not use it.

@@ -49,7 +49,7 @@ describe('addresses', { concurrency: 4 }, () => {
       assert.match(said, /:8080\/$/m)
       assert.match(said, /:8443\/ \(does not answer\)$/m)
       assert.match(said, /:5353\/udp \(not checked: UDP\)$/m)
-      assert.match(said, /port 8081\/tcp of the nodes that run it$/m)
+      assert.match(said, /http:\/\/10\.99\.0\.(\d):8081\/ \(on h\1\)$/m)
       assert.match(said, /port 8082\/tcp of 127\.0\.0\.1, on the nodes$/m)
       assert.match(said, /:8083\/ \(not checked: open to certain sources only\)$/m)
       assert.match(said, /office\.test\/ \(the proxy answers 403; the service was not checked\)$/m)
