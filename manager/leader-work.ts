@@ -4,7 +4,7 @@ import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import { Allocator } from './allocator/allocator.ts'
 import { Autoscaler } from './autoscale/autoscaler.ts'
-import { noteDockerLinks } from './control/link-order.ts'
+import { noteLinkLayouts } from './control/link-order.ts'
 import { CsiController, type CsiAccess } from './csi/csi-controller.ts'
 import { PublicationReconciler } from './csi/publication-reconciler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
@@ -108,7 +108,7 @@ export class LeaderWork implements AsyncDisposable {
   }
 
   async start(): Promise<void> {
-    await noteDockerLinks(this.#store)
+    await noteLinkLayouts(this.#store)
     await this.dispatcher.start()
     for (const service of this.#services) service.start()
   }

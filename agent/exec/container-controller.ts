@@ -14,7 +14,7 @@ import { DatabaseInUse, serverIn } from '../engine/container/database-guard.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import { NO_SOCKETS } from '../engine/container/tcp-sockets.ts'
 import type { CreateContainerRequest, Engine } from '../engine/engine.ts'
-import { COMPOSE_LINKS_LABEL } from '../network/container-networks.ts'
+import { linkLayoutIn } from './link-layout.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
@@ -254,10 +254,10 @@ export class ContainerController implements Controller {
   /** A leader before 0.6.0 does not say how interfaces are named, so a restart keeps the names of its predecessor. */
   async #withLinksOfPredecessor(): Promise<Task> {
     const task = this.#task
-    if (task.composeLinks !== undefined || !isComposeReplica(task) || task.restart?.byUpdate !== false) return task
+    if (task.linkLayout !== undefined || !isComposeReplica(task) || task.restart?.byUpdate !== false) return task
     const [id, serviceName] = [task.restart.predecessorId, task.serviceAnnotations?.name ?? '']
     const before = await this.#find(taskName({ ...task, id, serviceName }), id)
-    return before === undefined ? task : { ...task, composeLinks: COMPOSE_LINKS_LABEL in (before.Config?.Labels ?? {}) }
+    return before === undefined ? task : { ...task, linkLayout: linkLayoutIn(before.Config?.Labels ?? {}) }
   }
 
   /** A task and a one-off task of its slot take turns, or the guard for one writer could admit both. */

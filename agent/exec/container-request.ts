@@ -27,7 +27,7 @@ import { allowsSeveralWriters, SINGLE_WRITER_LABEL } from '../../src/api/swarm/v
 import { ShoalError } from '../../src/base/errors.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { CreateContainerRequest } from '../engine/engine.ts'
-import { COMPOSE_LINKS_LABEL } from '../network/container-networks.ts'
+import { linkLayoutLabel } from './link-layout.ts'
 import { engineMount } from './container-mounts.ts'
 import { engineSecurityOptions, plainHostConfig } from './plain-host-config.ts'
 
@@ -86,7 +86,7 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
       ...composeLabels(task),
       ...ownLabels(task, spec),
       ...writerLabel(task, spec),
-      ...((task.composeLinks ?? isComposeService(task.serviceAnnotations)) && { [COMPOSE_LINKS_LABEL]: 'true' }),
+      ...linkLayoutLabel(task),
       ...systemLabels(task),
     },
     ...(spec.command.length > 0 ? { Entrypoint: entrypointOf(task, spec) } : {}),

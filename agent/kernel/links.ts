@@ -108,11 +108,20 @@ export type LinkOperation =
     }
   /** Hairpin mode lets a bridge port send frames back where they came from. No frame passes between isolated ports. */
   | { readonly kind: 'set-port'; readonly name: string; readonly hairpin: boolean; readonly isIsolated?: boolean }
-  /** IPv6 addresses skip duplicate address detection, because they are unique already. */
-  | { readonly kind: 'add-address' | 'delete-address'; readonly link: string; readonly cidr: string }
+  /**
+   * IPv6 addresses skip duplicate address detection, because they are unique already. isUnrouted: the kernel adds no
+   * route to the subnet.
+   */
+  | {
+      readonly kind: 'add-address' | 'delete-address'
+      readonly link: string
+      readonly cidr: string
+      readonly isUnrouted?: boolean
+    }
   /**
    * `to` is a CIDR, "default" (of the family of `via`, else IPv4) or "default6"; `table` is the main one when absent;
-   * `source` is preferred for packets that have none yet.
+   * `source` is preferred for packets that have none yet. isConnected: it replaces the kernel's route to a link's
+   * subnet.
    */
   | {
       readonly kind: 'add-route' | 'delete-route'
@@ -121,6 +130,8 @@ export type LinkOperation =
       readonly link?: string
       readonly table?: number
       readonly source?: string
+      readonly mtu?: number
+      readonly isConnected?: boolean
     }
   /**
    * Selects a routing table for matching packets; the lowest priority number applies first. isDefaultIgnored: default
@@ -131,6 +142,8 @@ export type LinkOperation =
       readonly priority: number
       readonly table: number
       readonly mark?: number
+      /** A single source address. */
+      readonly source?: string
       readonly udpSourcePort?: number
       readonly isDefaultIgnored?: boolean
       /** Absent: IPv4. */

@@ -19,9 +19,11 @@ import { withLinkNames } from './link-names.ts'
 import type { EndpointRecord, SandboxRecord } from './network-records.ts'
 import type { NetworkRegistry } from './network-registry.ts'
 import { networkRefs } from './overlay/attachable-endpoints.ts'
+import { withUplink } from './overlay/choose-uplink.ts'
 import { IngressReplies } from './overlay/ingress-replies.ts'
 import type { OverlayNetwork } from './overlay/overlay-network.ts'
 import type { Overlays } from './overlay/overlays.ts'
+import { Uplinks, type UplinkState } from './overlay/uplinks.ts'
 import { removeLeftovers } from './remove-leftovers.ts'
 import { SandboxSettings } from './sandbox-settings.ts'
 import type { Joining, Sandboxes } from './sandboxes.ts'
@@ -52,6 +54,7 @@ export interface ContainerState {
   readonly resolver: string | undefined
   /** nftables rules of the ingress network; undefined if there are none. Built on demand: they list every node. */
   readonly replies: () => string | undefined
+  readonly uplink: UplinkState | undefined
   readonly names: LocalNames
 }
 
@@ -63,6 +66,7 @@ export class ContainerAttachments implements AsyncDisposable {
   readonly #parts: AttachmentParts
   readonly #resolvers: ContainerResolvers
   readonly #replies: IngressReplies
+  readonly #uplinks: Uplinks
   readonly #settings: SandboxSettings
   /** MTU that the containers on an overlay have. */
   readonly #mtus = new WeakMap<OverlayNetwork, number>()
@@ -70,6 +74,7 @@ export class ContainerAttachments implements AsyncDisposable {
   constructor(parts: AttachmentParts) {
     this.#parts = parts
     this.#replies = new IngressReplies(parts)
+    this.#uplinks = new Uplinks(parts)
     this.#resolvers = new ContainerResolvers({
       ...parts,
       isInternal: id => this.#network(id)?.isInternal === true,
@@ -116,6 +121,7 @@ export class ContainerAttachments implements AsyncDisposable {
       netns: record.netnsPath,
       resolver: this.#resolvers.rules(record),
       replies: () => this.#replies.rules(record),
+      uplink: this.#uplinks.state(record),
       names: this.#resolvers.names(containerId),
     }
   }
@@ -167,11 +173,11 @@ export class ContainerAttachments implements AsyncDisposable {
     if (container.mode.startsWith('container:')) return this.#settings.ofShared(container)
     await this.detach(container.id)
     const joinings = container.mode === 'none' ? [] : await this.#withGateway(this.#joinings(container))
-    const named = withLinkNames(joinings, container, id => this.#parts.overlays.get(id)?.table.ingress === true)
-    const created = await this.#parts.sandboxes.create(container, named, userns)
+    const created = await this.#parts.sandboxes.create(container, await this.#layOut(container, joinings), userns)
     this.#resolvers.invalidate(created.endpoints)
     try {
       const record = this.#resolvers.asksByHost(created) ? this.#parts.sandboxes.askByHost(created) : created
+      await this.#uplinks.open(record)
       await this.#resolvers.open(record, false)
       await this.#replies.open(record, false)
       await this.#updateLinks()
@@ -182,13 +188,31 @@ export class ContainerAttachments implements AsyncDisposable {
     }
   }
 
+  /** Chooses the container's way out, and names its interfaces. */
+  async #layOut(container: NetworkedContainer, joinings: readonly Joining[]): Promise<readonly Joining[]> {
+    const { overlays, logger } = this.#parts
+    const isIngress = (id: string): boolean => overlays.get(id)?.table.ingress === true
+    const { composeLinks } = container
+    if (composeLinks?.hasOneAddress !== true) return withLinkNames(joinings, container, isIngress)
+    const routed = withUplink(joinings)
+    if (routed === undefined) {
+      logger.warn("a network's subnet overlaps docker_gwbridge, so eth0 is only the way out", {
+        container: container.name,
+      })
+      return withLinkNames(joinings, { composeLinks: { ...composeLinks, hasOneAddress: false } }, isIngress)
+    }
+    const overlay = overlays.get(routed.find(({ leadsOut }) => leadsOut)?.network.id ?? '')
+    if (overlay !== undefined) await this.#uplinks.guard(overlay)
+    return withLinkNames(routed, container, isIngress)
+  }
+
   /** Resolves when the container's ports and names are free; departed() waits for its interfaces. */
   async detach(containerId: string): Promise<void> {
     const record = this.#parts.sandboxes.get(containerId)
     if (record === undefined) return
     this.#resolvers.close(record)
     this.#replies.forget(record)
-    await this.#parts.sandboxes.remove(containerId, id => this.#network(id))
+    await Promise.all([this.#parts.sandboxes.remove(containerId, id => this.#network(id)), this.#uplinks.close(record)])
     this.#resolvers.invalidate(record.endpoints)
     await this.#updateLinks()
   }
@@ -215,14 +239,30 @@ export class ContainerAttachments implements AsyncDisposable {
       { network, settings, isHidden: false },
       this.#networksOf(current, network),
     )
-    const [gateway] = (await this.#withGateway(joined.endpoints.map(endpoint => this.#joiningOf(endpoint)))).slice(
-      joined.endpoints.length,
-    )
-    const final =
-      gateway === undefined
-        ? joined
-        : await this.#parts.sandboxes.join(joined, gateway, [...this.#networksOf(joined), gateway.network])
-    return await this.#changed(final, networkId)
+    return await this.#changed(await this.#joinGateway(joined), networkId)
+  }
+
+  /** Connects a running container to the gateway bridge, if it needs that. */
+  async #joinGateway(record: SandboxRecord): Promise<SandboxRecord> {
+    const joinings = await this.#withGateway(record.endpoints.map(endpoint => this.#joiningOf(endpoint)))
+    const gateway = joinings[record.endpoints.length]
+    if (gateway === undefined) return record
+    return await this.#parts.sandboxes.join(record, gateway, this.#networksOf(record, gateway.network))
+  }
+
+  /** After a container has left the overlay that led out, it gets Docker's interface on the gateway bridge. */
+  async #replaceUplink(record: SandboxRecord): Promise<SandboxRecord> {
+    const isOn = (id: string): boolean => record.endpoints.some(({ networkId }) => networkId === id)
+    if (record.endpoints.every(({ uplinkOf }) => uplinkOf === undefined || isOn(uplinkOf))) return record
+    let left = record
+    for (const endpoint of record.endpoints.filter(({ isHidden }) => isHidden))
+      left = await this.#parts.sandboxes.leave(
+        left,
+        endpoint,
+        this.#joiningOf(endpoint).network,
+        this.#networksOf(left),
+      )
+    return await this.#joinGateway(left)
   }
 
   /** Disconnects a running container from a network. */
@@ -243,7 +283,8 @@ export class ContainerAttachments implements AsyncDisposable {
       this.#networksOf(record),
     )
     await this.#replies.closeUnused(record, left)
-    return await this.#changed(left, networkId)
+    if (endpoint.outerMtu !== undefined) await this.#uplinks.close(record)
+    return await this.#changed(await this.#replaceUplink(left), networkId)
   }
 
   /** Completes a disconnect that a crash interrupted after the endpoint was removed. */
@@ -255,10 +296,8 @@ export class ContainerAttachments implements AsyncDisposable {
         'no-sandbox',
         `container ${container.name} has no network namespace of its own`,
       )
-    return await this.#changed(
-      await this.#parts.sandboxes.followWayOut({ ...record, container }, this.#networksOf(record)),
-      networkId,
-    )
+    const left = await this.#parts.sandboxes.followWayOut({ ...record, container }, this.#networksOf(record))
+    return await this.#changed(await this.#replaceUplink(left), networkId)
   }
 
   /**
@@ -301,6 +340,7 @@ export class ContainerAttachments implements AsyncDisposable {
     try {
       await this.#resolvers.open(record, true)
       await this.#replies.open(record, true)
+      await this.#uplinks.open(record)
     } catch (err) {
       this.#parts.logger.error('the network of a container could not be taken over after the restart', {
         container: record.container.id,
@@ -312,6 +352,7 @@ export class ContainerAttachments implements AsyncDisposable {
   async #changed(record: SandboxRecord, networkId: string): Promise<ContainerSandbox> {
     this.#resolvers.invalidate([{ networkId }])
     await this.#resolvers.open(record, false)
+    await this.#uplinks.open(record)
     await this.#changeReplies(record.container.id)
     await this.#updateLinks()
     return this.#settings.ofSandbox(record)
@@ -354,7 +395,7 @@ export class ContainerAttachments implements AsyncDisposable {
       network,
       settings: {},
       isHidden: true,
-      isIpv4Only: this.#parts.registry.byId(network.id)?.isIpv6ForProxy === true,
+      onlyFamily: this.#parts.registry.byId(network.id)?.isIpv6ForProxy === true ? 4 : undefined,
     }
   }
 

@@ -1,8 +1,10 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 
-/** Marks a task's container whose interfaces are named as under Compose. */
+/** Marks a task's container whose eth0 is the way out, as under Compose. */
 export const COMPOSE_LINKS_LABEL = 'shoal.compose-interfaces'
+/** The label's value if eth0 is on the project's network too. With any other, it is on the gateway bridge. */
+export const ONE_ADDRESS = 'one-address'
 
 /** Network settings of a container, as far as networking needs them. */
 export interface NetworkedContainer {
@@ -25,7 +27,7 @@ export interface NetworkedContainer {
   /** Labels that restrict the sources of published ports. Absent in older records. */
   readonly portLabels?: Readonly<Record<string, string>>
   /** Set if its interfaces are named as under Compose. `mayRoute`: it has NET_ADMIN. */
-  readonly composeLinks?: { readonly mayRoute: boolean }
+  readonly composeLinks?: { readonly mayRoute: boolean; readonly hasOneAddress?: boolean }
   readonly dns: readonly string[]
   readonly dnsSearch: readonly string[]
   readonly dnsOptions: readonly string[]

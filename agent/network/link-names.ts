@@ -1,25 +1,49 @@
-/** Names a new container's interfaces. */
+/** Names and orders a new container's interfaces. */
 import type { NetworkedContainer } from './container-networks.ts'
 import { LINK_NAME_OPTION, type Joining } from './sandboxes.ts'
 
 const FIRST_LINK = 'eth0'
 
+type IsIngress = (networkId: string) => boolean
+
+export function asksForFirstLink({ settings }: Joining): boolean {
+  return settings.DriverOpts?.[LINK_NAME_OPTION] === FIRST_LINK
+}
+
 /**
  * Gives each network the interface name that it asks for, and numbers the others: in the given order as in Docker, or
  * so that eth0 is the way out as under Compose (D-943).
+ * @returns the networks in the order in which to connect them, which decides the indexes and the host name's address
  */
 export function withLinkNames(
   joinings: readonly Joining[],
   { composeLinks }: Pick<NetworkedContainer, 'composeLinks'>,
-  isIngress: (networkId: string) => boolean,
+  isIngress: IsIngress,
 ): readonly Joining[] {
-  const names = new Map(joinings.map(each => [each, each.settings.DriverOpts?.[LINK_NAME_OPTION]]))
-  // A router names a network eth0 to masquerade on it, but an overlay's traffic leaves through the gateway bridge.
-  if (composeLinks?.mayRoute === true && joinings.some(({ isHidden }) => isHidden))
-    for (const [joining, name] of names)
-      if (name === FIRST_LINK && !joining.network.isInternal) names.set(joining, undefined)
+  if (composeLinks === undefined) return numbered(joinings, joinings)
+  // A router masquerades on eth0, so the gateway bridge gets that name unless an overlay leads out.
+  const needsGatewayFirst =
+    composeLinks.mayRoute && joinings.some(({ isHidden }) => isHidden) && !joinings.some(({ leadsOut }) => leadsOut)
+  if (composeLinks.hasOneAddress === true && !needsGatewayFirst) {
+    const ordered = withProjectFirst(joinings, isIngress)
+    return [...numbered(ordered, ordered), ...joinings.filter(({ uplinkOf }) => uplinkOf !== undefined)]
+  }
+  const isOverruled = (joining: Joining): boolean =>
+    needsGatewayFirst && asksForFirstLink(joining) && !joining.network.isInternal
+  return numbered(joinings, withWayOutFirst(joinings, isIngress), isOverruled)
+}
+
+/** @param order in which the networks without a name of their own get their numbers */
+function numbered(
+  joinings: readonly Joining[],
+  order: readonly Joining[],
+  isOverruled: (joining: Joining) => boolean = () => false,
+): readonly Joining[] {
+  const names = new Map(
+    joinings.map(each => [each, isOverruled(each) ? undefined : each.settings.DriverOpts?.[LINK_NAME_OPTION]]),
+  )
   const taken = new Set(names.values())
-  for (const joining of composeLinks === undefined ? joinings : inComposeOrder(joinings, isIngress))
+  for (const joining of order)
     for (let at = 0; names.get(joining) === undefined; at++) {
       const name = `${joining.network.linkPrefix}${at}`
       if (!taken.has(name)) names.set(joining, name)
@@ -28,8 +52,20 @@ export function withLinkNames(
   return joinings.map(joining => ({ ...joining, link: names.get(joining) }))
 }
 
+/** The project's networks, beginning with the one that leads out; then the gateway bridge and the ingress network. */
+function withProjectFirst(joinings: readonly Joining[], isIngress: IsIngress): readonly Joining[] {
+  const rank = (joining: Joining): number => {
+    if (asksForFirstLink(joining)) return 0
+    if (joining.leadsOut !== undefined) return 1
+    if (isIngress(joining.network.id)) return 4
+    return joining.isHidden ? 3 : 2
+  }
+  const inContainer = joinings.filter(({ uplinkOf }) => uplinkOf === undefined)
+  return withWayOutFirst(inContainer, isIngress).toSorted((a, b) => rank(a) - rank(b))
+}
+
 /** The way out, then the project's networks by name, and the ingress network last. */
-function inComposeOrder(joinings: readonly Joining[], isIngress: (networkId: string) => boolean): readonly Joining[] {
+function withWayOutFirst(joinings: readonly Joining[], isIngress: IsIngress): readonly Joining[] {
   const sorted = joinings.toSorted(
     ({ network: a }, { network: b }) => Number(isIngress(a.id)) - Number(isIngress(b.id)) || (a.name < b.name ? -1 : 1),
   )

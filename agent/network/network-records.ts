@@ -95,6 +95,10 @@ export interface EndpointRecord {
   readonly linkLocals?: readonly string[]
   /** The default route has no gateway (ipvlan l3). */
   readonly isDirect?: boolean
+  /** Of a hidden endpoint: the id of the overlay whose sandbox has the interface, instead of the container (D-943). */
+  readonly uplinkOf?: string
+  /** Of that overlay's endpoint: the MTU of the gateway bridge. */
+  readonly outerMtu?: number
   readonly mac: string
   /** Interface in the container. */
   readonly link: string

@@ -13,6 +13,7 @@ import type { NetworkedContainer } from './container-networks.ts'
 import { macOf } from './addresses/mac-address.ts'
 import type { EndpointRecord, PublishedPort, SandboxRecord } from './network-records.ts'
 import type { PortPublisher } from './bridge/port-publisher.ts'
+import { UPLINK_PREFIX } from './overlay/uplink-links.ts'
 import type { RecordFiles } from '../disk/record-files.ts'
 
 /** A network to connect to, with the requested endpoint settings. */
@@ -20,7 +21,12 @@ export interface Joining {
   readonly network: AttachableNetwork
   readonly settings: EndpointSettings
   readonly isHidden: boolean
-  readonly isIpv4Only?: boolean
+  /** The endpoint gets no address of the other family. */
+  readonly onlyFamily?: 4 | 6 | undefined
+  /** The overlay whose sandbox gets the interface, instead of the container (D-943). */
+  readonly uplinkOf?: { readonly id: string; readonly sandboxPath: string }
+  /** Set for that overlay. */
+  readonly leadsOut?: Required<Pick<EndpointRecord, 'gateway' | 'gateway6' | 'outerMtu'>>
   /** The name of the interface in the container. By default, the one in the settings, or else the next free one. */
   readonly link?: string | undefined
 }
@@ -121,10 +127,10 @@ export class Sandboxes {
       if (userns === undefined) this.#kernel.netns.create(netnsPath)
       else await this.#kernel.netns.createMapped(netnsPath, userns)
       this.#prepare(netnsPath)
-      joinings.forEach(({ network }, at) => {
+      joinings.forEach(({ network, uplinkOf }, at) => {
         const endpoint = record.endpoints[at] as EndpointRecord
         undo.push(() => network.unplug(netnsPath, endpoint))
-        network.plug(netnsPath, endpoint)
+        network.plug(uplinkOf?.sandboxPath ?? netnsPath, endpoint)
       })
       this.#routeOut(record)
       return await this.#publish(
@@ -279,7 +285,7 @@ export class Sandboxes {
   }
 
   #newEndpoint(
-    { network, settings, isHidden, isIpv4Only, link: chosenLink }: Joining,
+    { network, settings, isHidden, onlyFamily, uplinkOf, leadsOut, link: chosenLink }: Joining,
     siblings: readonly EndpointRecord[],
   ): EndpointRecord {
     const id = createHexId(this.#random)
@@ -293,9 +299,17 @@ export class Sandboxes {
       { address: wantedAddress, address6: wantedAddress6 },
       this.#fixedAddresses(),
     )
-    if (isIpv4Only === true) network.addresses.release({ address: given.address6 })
-    const allocation = isIpv4Only === true ? { ...given, address6: '', prefix6: 0, gateway6: '' } : given
-    const link = chosenLink ?? driverOpts[LINK_NAME_OPTION] ?? freeLink(siblings, network.linkPrefix)
+    if (onlyFamily !== undefined)
+      network.addresses.release({ address: onlyFamily === 4 ? given.address6 : given.address })
+    const allocation = {
+      ...given,
+      ...(onlyFamily === 4 && { address6: '', prefix6: 0, gateway6: '' }),
+      ...(onlyFamily === 6 && { address: '', prefix: 0, gateway: '' }),
+    }
+    const link =
+      uplinkOf === undefined
+        ? (chosenLink ?? driverOpts[LINK_NAME_OPTION] ?? freeLink(siblings, network.linkPrefix))
+        : `${UPLINK_PREFIX}${id.slice(0, 11)}`
     if (siblings.some(sibling => sibling.link === link))
       throw new ShoalError(
         'invalid-argument',
@@ -309,6 +323,8 @@ export class Sandboxes {
       driver: network.driver,
       isHidden,
       ...allocation,
+      ...leadsOut,
+      ...(uplinkOf && { uplinkOf: uplinkOf.id }),
       mac:
         network.driver === 'overlay' || (settings.MacAddress ?? '') === ''
           ? macOf(allocation.address === '' ? allocation.address6 : allocation.address)
@@ -343,7 +359,8 @@ export class Sandboxes {
   }
 
   #routeOut(record: SandboxRecord): void {
-    const [out4, out6] = [wayOut(record.endpoints, 4), wayOut(record.endpoints, 6)]
+    const own = record.endpoints.filter(({ uplinkOf }) => uplinkOf === undefined)
+    const [out4, out6] = [wayOut(own, 4), wayOut(own, 6)]
     this.#kernel.links.apply(record.netnsPath, [...defaultRoute(out4, 4), ...defaultRoute(out6, 6)])
   }
 

@@ -1,45 +1,69 @@
 /**
- * Containers of `shoal up` have had Compose's interface names since 0.5.0. A service that runs with Docker's keeps
- * them until its owner changes it, because a program that binds to eth0 would lose its peers at its next restart.
+ * The interfaces of `shoal up` have changed in 0.5.0 and 0.6.0. A service keeps those that it was deployed with until
+ * its owner changes it, because a program that binds to eth0 would otherwise lose its peers at its next restart.
  */
-import type { Service, Task } from '../../src/api/generated/objects.ts'
-import type { Annotations, TaskSpec } from '../../src/api/generated/specs.ts'
+import type { LinkLayout, Service, Task } from '../../src/api/generated/objects.ts'
+import type { Annotations, ServiceSpec, TaskSpec } from '../../src/api/generated/specs.ts'
 import { isComposeService, STACK_IMAGE_LABEL } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { isAtLeast } from '../../src/base/host-needs.ts'
 import { sha256Hex } from '../../src/system/sha256.ts'
-import type { ObjectStore } from '../store/object-store.ts'
+import type { ObjectStore, StoreView } from '../store/object-store.ts'
 
-/** The value of Task.composeLinks for a new task of the service. */
-export function composeLinksOf({ spec, dockerLinksVersion }: Service): Pick<Task, 'composeLinks'> {
+type Note = Pick<Service, 'linkLayout' | 'linkLayoutVersion'>
+
+/** The value of Service.linkLayout for a new service. Without it, the next leader would take it for an older one. */
+export function firstLinkLayout({ annotations }: ServiceSpec): Note {
+  return isComposeService(annotations) ? { linkLayout: 'single' } : {}
+}
+
+/** The value of Task.linkLayout for a new task of the service. */
+export function linkLayoutOf({ spec, linkLayout = 'single', linkLayoutVersion }: Service): Pick<Task, 'linkLayout'> {
   if (!isComposeService(spec?.annotations)) return {}
-  const isKept = dockerLinksVersion !== undefined && dockerLinksVersion === versionOf(spec?.annotations, spec?.task)
-  return { composeLinks: !isKept }
+  const isKept = linkLayout !== 'single' && linkLayoutVersion === versionOf(spec?.annotations, spec?.task)
+  return { linkLayout: isKept ? linkLayout : 'single' }
 }
 
 /**
- * Notes which version of each service runs with Docker's names. Call it before the leader takes statuses, since the
- * next one erases the sign.
+ * Notes the layout of each service that an earlier version has deployed. Call it before the leader takes statuses and
+ * registrations, since they erase the signs.
  */
-export async function noteDockerLinks(store: ObjectStore): Promise<void> {
-  const unnoted = store.view().list('service').filter(isUnnoted)
-  for (const { id } of unnoted) {
-    const task = store.view().tasksOfService(id).find(predatesComposeLinks)
-    if (task === undefined) continue
-    const dockerLinksVersion = versionOf(task.serviceAnnotations, task.spec)
+export async function noteLinkLayouts(store: ObjectStore): Promise<void> {
+  const view = store.view()
+  const unnoted = view.list('service').filter(isUnnoted)
+  const notes = unnoted.map(service => [service.id, noteOf(view, service)] as const)
+  for (const [id, note] of notes)
     await store.update(tx => {
       const service = tx.get('service', id)
-      if (service !== undefined) tx.update('service', { ...service, dockerLinksVersion })
+      if (service !== undefined) tx.update('service', { ...service, ...note })
     })
-  }
 }
 
-function isUnnoted({ spec, dockerLinksVersion }: Service): boolean {
-  return isComposeService(spec?.annotations) && dockerLinksVersion === undefined
+function isUnnoted({ spec, linkLayout }: Service): boolean {
+  return isComposeService(spec?.annotations) && linkLayout === undefined
+}
+
+function noteOf(view: StoreView, { id, spec }: Service): Note {
+  const tasks = view.tasksOfService(id)
+  // It came under `shoal up` after the upgrade.
+  if (tasks.some(({ linkLayout }) => linkLayout === 'single')) return { linkLayout: 'single' }
+  const old = tasks.find(predatesServingTimes)
+  if (old !== undefined) return { linkLayout: 'docker', linkLayoutVersion: versionOf(old.serviceAnnotations, old.spec) }
+  const hasServedSince = tasks.some(({ servingSinceMs }) => servingSinceMs !== undefined)
+  const linkLayout: LinkLayout = !hasServedSince && hasManagerBefore(view, '0.5.0') ? 'docker' : 'separate'
+  return { linkLayout, linkLayoutVersion: versionOf(spec?.annotations, spec?.task) }
 }
 
 /** Whether the task runs, and was started under 0.4.0 or earlier: later leaders store when a task began to serve. */
-function predatesComposeLinks(task: Task): boolean {
-  return stateOf(task) === 'running' && task.servingSinceMs === undefined && task.composeLinks === undefined
+function predatesServingTimes(task: Task): boolean {
+  return stateOf(task) === 'running' && task.servingSinceMs === undefined && task.linkLayout === undefined
+}
+
+/** The last leader is among the managers, and cannot have reported a later version yet. */
+function hasManagerBefore(view: StoreView, version: string): boolean {
+  return view
+    .list('node')
+    .some(({ role, description }) => role === 'manager' && !isAtLeast(description?.engineVersion ?? version, version))
 }
 
 /**

@@ -19,6 +19,7 @@ import { runningOutcome } from '../store/rollout.ts'
 import { withVersions, withNewestValues } from '../store/blob-versions.ts'
 import { nextSpecVersion } from '../store/spec-version.ts'
 import { provenVersion, takesNewestValues } from './blob-values.ts'
+import { firstLinkLayout } from './link-order.ts'
 import type { PlannedServices } from './check-http-routes.ts'
 import { checkRollback, checkSpec } from './check-spec.ts'
 import { findObject } from '../store/find-object.ts'
@@ -53,6 +54,7 @@ export function createService(
     id,
     spec: checked,
     hasStickyVolumes: true,
+    ...firstLinkLayout(checked),
     ...(startsVerifying(tx, routes, checked) && { verifiesTls: true }),
     rollout: runningOutcome(tx, nowMs),
     ...(isJobSpec(spec) ? { jobStatus: { iteration: 0, lastExecutionMs: nowMs } } : { lastGood: {} }),

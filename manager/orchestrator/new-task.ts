@@ -3,7 +3,7 @@ import type { UpdateOrder } from '../../src/api/generated/specs.ts'
 import { hasRunWell } from '../../src/api/swarm/last-good.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { taskName } from '../../src/api/swarm/task-name.ts'
-import { composeLinksOf } from '../control/link-order.ts'
+import { linkLayoutOf } from '../control/link-order.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 
@@ -65,7 +65,7 @@ export function newTask({
     ...(restart !== undefined && { restart }),
     ...(jobIteration !== undefined && { jobIteration }),
     ...(replacesHungStarts(service) && { hungStarts }),
-    ...composeLinksOf(service),
+    ...linkLayoutOf(service),
   }
 }
 

@@ -41,6 +41,8 @@ const RTM_DELRULE = 33
 const AF_INET = 2
 const AF_INET6 = 10
 const IFA_F_NODAD = 2
+const IFA_F_NOPREFIXROUTE = 0x200
+const IFA_FLAGS = 8
 const AF_BRIDGE = 7
 const IFLA = {
   address: 1,
@@ -73,13 +75,17 @@ const IFF_UP = 1
 const NEW = NLM_F_CREATE | NLM_F_EXCL
 const REPLACE = NLM_F_CREATE | NLM_F_REPLACE
 /** linux/fib_rules.h */
-const RULE = { priority: 6, mark: 10, suppressPrefixLength: 14, table: 15, protocol: 22, sourcePorts: 23 }
+const RULE = { source: 2, priority: 6, mark: 10, suppressPrefixLength: 14, table: 15, protocol: 22, sourcePorts: 23 }
 const RULE_TO_TABLE = 1
 const IPPROTO_UDP = 17
 /** linux/rtnetlink.h: RTA_* */
-const ROUTE = { destination: 1, link: 4, gateway: 5, source: 7, table: 15 }
+const ROUTE = { destination: 1, link: 4, gateway: 5, priority: 6, source: 7, metrics: 8, table: 15 }
+const METRIC = { lock: 1, mtu: 2 }
+/** Priority of the kernel's IPv6 routes to the subnets of links. */
+const CONNECTED_PRIORITY6 = 256
 const SCOPE_LINK = 253
 const TABLE_MAIN = 254
+const PROTOCOL_KERNEL = 2
 const PROTOCOL_STATIC = 4
 const NUD_PERMANENT = 0x80
 const NUD_STATIC = 0x40
@@ -319,6 +325,8 @@ function addressParts(operation: Of<'add-address' | 'delete-address'>, lookups: 
     attribute(1, ipBytes(ip)),
     ...(hasBroadcast ? [attribute(4, broadcastOf(ip, prefix))] : []),
     ...(isIpv6 && prefix === 128 && operation.kind === 'add-address' ? [attribute(6, ANSWERED_ONLY)] : []),
+    // The attribute replaces the header's flags.
+    ...(operation.isUnrouted === true ? [attribute(IFA_FLAGS, u32(header.readUInt8(2) | IFA_F_NOPREFIXROUTE))] : []),
   ]
 }
 
@@ -340,7 +348,7 @@ function routeParts(operation: Of<'add-route' | 'delete-route'>, lookups: Lookup
       0,
       0,
       operation.table === undefined ? TABLE_MAIN : 0,
-      PROTOCOL_STATIC,
+      operation.isConnected === true ? PROTOCOL_KERNEL : PROTOCOL_STATIC,
       scope,
       1,
       0,
@@ -353,14 +361,24 @@ function routeParts(operation: Of<'add-route' | 'delete-route'>, lookups: Lookup
     ...(operation.link === undefined ? [] : [attribute(ROUTE.link, u32(lookups.index(operation.link)))]),
     ...(operation.source === undefined ? [] : [attribute(ROUTE.source, ipBytes(operation.source))]),
     ...(operation.table === undefined ? [] : [attribute(ROUTE.table, u32(operation.table))]),
+    ...(isIpv6 && operation.isConnected === true ? [attribute(ROUTE.priority, u32(CONNECTED_PRIORITY6))] : []),
+    ...(operation.mtu === undefined ? [] : [routeMtu(operation.mtu, isIpv6)]),
   ]
+}
+
+/** An IPv6 route's MTU is locked, or it would not apply to forwarded packets, and would follow its link's. */
+function routeMtu(mtu: number, isIpv6: boolean): Buffer {
+  const lock = isIpv6 ? [attribute(METRIC.lock, u32(1 << METRIC.mtu))] : []
+  return nested(ROUTE.metrics, ...lock, attribute(METRIC.mtu, u32(mtu)))
 }
 
 /** struct fib_rule_hdr */
 function ruleParts(operation: Of<'add-rule' | 'delete-rule'>): Buffer[] {
   const { priority, table, mark, udpSourcePort, isDefaultIgnored, family } = operation
+  const source = operation.source === undefined ? undefined : ipBytes(operation.source)
   return [
-    Buffer.of(family === 6 ? AF_INET6 : AF_INET, 0, 0, 0, 0, 0, 0, RULE_TO_TABLE, 0, 0, 0, 0),
+    Buffer.of(family === 6 ? AF_INET6 : AF_INET, 0, 8 * (source?.length ?? 0), 0, 0, 0, 0, RULE_TO_TABLE, 0, 0, 0, 0),
+    ...(source === undefined ? [] : [attribute(RULE.source, source)]),
     attribute(RULE.priority, u32(priority)),
     attribute(RULE.table, u32(table)),
     ...(mark === undefined ? [] : [attribute(RULE.mark, u32(mark))]),

@@ -16,7 +16,9 @@ export function bringEndpointUp(kernel: NetworkKernel, netns: string, endpoint: 
 
 export function endpointOperations(endpoint: EndpointRecord): readonly LinkOperation[] {
   const { link, address, prefix, address6 = '', prefix6 = 0, linkLocals = [] } = endpoint
-  const add = (cidr: string): LinkOperation => ({ kind: 'add-address', link, cidr })
+  // A sandbox routes through an uplink only for that uplink's container.
+  const unrouted = endpoint.uplinkOf === undefined ? {} : { isUnrouted: true }
+  const add = (cidr: string): LinkOperation => ({ kind: 'add-address', link, cidr, ...unrouted })
   return [
     ...(address === '' ? [] : [add(`${address}/${prefix}`)]),
     ...(address6 === '' ? [] : [add(`${address6}/${prefix6}`)]),

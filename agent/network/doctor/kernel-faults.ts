@@ -31,7 +31,8 @@ export async function containerFaults(
   // The link operations that connect the container: `here` in the network's namespace, `inside` in the container's.
   const { here, inside } = network.plugged(netns, endpoint)
   const differences = [...linkDifferences(links, network.sandboxPath, here), ...linkDifferences(links, netns, inside)]
-  const [firstDifference] = differences
+  // The only neighbour entry of a container is its gateway's.
+  const firstDifference = differences.find(({ operation }) => operation.kind !== 'add-neighbour')
   const faults: NetworkFault[] = []
   if (firstDifference !== undefined)
     faults.push({
@@ -46,6 +47,32 @@ export async function containerFaults(
     })
   const isChanged = async (wanted: string | undefined): Promise<boolean> =>
     wanted !== undefined && (await rules.allDifferences(netns, wanted)).length > 0
+  const uplink = firstDifference === undefined && state.uplink?.networkId === network.id ? state.uplink : undefined
+  if (uplink !== undefined) {
+    const [broken] = linkDifferences(
+      links,
+      network.sandboxPath,
+      uplink.links.filter(({ kind }) => kind !== 'add-neighbour'),
+    )
+    if (broken !== undefined || differences.length > 0)
+      faults.push({
+        Code: 'task-cut-off',
+        Network,
+        Problem:
+          `the container ${container.name} has no way out: ` +
+          (broken === undefined
+            ? 'its neighbour entry for the gateway was changed'
+            : `${describe(broken.operation)} is ${broken.found}`),
+        Remedy: 'restart the container, or let its service replace it (docker service update --force)',
+      })
+    if ((await rules.allDifferences(network.sandboxPath, uplink.rules)).length > 0)
+      faults.push({
+        Code: 'rules-differ',
+        Network,
+        Problem: "the rules for the way out of the network's containers were changed",
+        Remedy: RESTART_REMEDY,
+      })
+  }
   if (network.table.ingress && (await isChanged(replies())))
     faults.push({
       Code: 'container-rules',

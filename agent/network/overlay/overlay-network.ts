@@ -41,6 +41,7 @@ import {
   SANDBOX_TUNNEL6,
   sandboxTable,
 } from './load-balancing-rules.ts'
+import { containerEntries, gatewayMac } from './uplink-links.ts'
 
 /** Idle time after which a UDP client may get another backend, as in Docker. */
 const UDP_IDLE_S = 300
@@ -246,6 +247,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     const { here } = this.plugged(netns, endpoint)
     this.#kernel.links.apply(this.sandboxPath, here)
     bringEndpointUp(this.#kernel, netns, endpoint)
+    this.#kernel.links.apply(netns, this.#entries(endpoint))
   }
 
   /** Operations that connect a container: in the sandbox, and in the container's namespace. */
@@ -253,22 +255,34 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     netns: string,
     endpoint: EndpointRecord,
   ): { readonly here: readonly LinkOperation[]; readonly inside: readonly LinkOperation[] } {
-    const { hostLink, link, mac } = endpoint
+    const { hostLink, link, mac, outerMtu } = endpoint
+    const asGateway =
+      outerMtu === undefined ? [] : [{ kind: 'set-link', name: hostLink, mac: gatewayMac(this.#table) } as const]
     return {
       here: [
-        { kind: 'add-veth', name: hostLink, mtu: this.mtu, peer: { name: link, netns, mac } },
+        { kind: 'add-veth', name: hostLink, mtu: this.#mtuOf(endpoint), peer: { name: link, netns, mac } },
+        ...asGateway,
         { kind: 'set-link', name: hostLink, master: SANDBOX_BRIDGE, up: true },
         this.#port(hostLink),
       ],
-      inside: endpointOperations(endpoint),
+      inside: [...endpointOperations(endpoint), ...this.#entries(endpoint)],
     }
   }
 
   /** Brings the interface of a running container up to date, after a change of the MTU or an upgrade. */
-  adjust(netns: string, { hostLink, link }: EndpointRecord): void {
-    const mtu = this.mtu
+  adjust(netns: string, endpoint: EndpointRecord): void {
+    const { hostLink, link } = endpoint
+    const mtu = this.#mtuOf(endpoint)
     this.#kernel.links.apply(this.sandboxPath, [this.#port(hostLink), { kind: 'set-link', name: hostLink, mtu }])
-    this.#kernel.links.apply(netns, [{ kind: 'set-link', name: link, mtu }])
+    this.#kernel.links.apply(netns, [{ kind: 'set-link', name: link, mtu }, ...this.#entries(endpoint)])
+  }
+
+  #mtuOf({ outerMtu = 0 }: EndpointRecord): number {
+    return Math.max(this.mtu, outerMtu)
+  }
+
+  #entries(endpoint: EndpointRecord): readonly LinkOperation[] {
+    return endpoint.outerMtu === undefined ? [] : containerEntries(this.#table, endpoint, this.mtu)
   }
 
   /** Containers on the ingress network have nothing to say to each other. */

@@ -299,8 +299,10 @@ export interface Service {
   readonly previousSpecFailed?: boolean
   /** of its creation or its last change; absent: that was before version 0.4.0 */
   readonly rollout?: Outcome
-  /** digest of the version that keeps the interface names of 0.4.0 */
-  readonly dockerLinksVersion?: string
+  /** digest of the version that keeps link_layout; all others get `single` */
+  readonly linkLayoutVersion?: string
+  /** under `shoal up`: of its deployment; absent: no leader of 0.6.0 has seen it */
+  readonly linkLayout?: LinkLayout
   /** default of shoal.http.verify; absent: it had such routes before version 0.4.0 */
   readonly verifiesTls?: boolean
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
@@ -486,9 +488,15 @@ export interface Task {
   readonly verdict?: TaskVerdict
   /** How many starts of its slot have hung in a row. Absent: its version has not run well, or is not of `shoal up`. */
   readonly hungStarts?: number
-  /** Under `shoal up`: whether its interfaces have Compose's names. Absent: its leader was before 0.6.0. */
-  readonly composeLinks?: boolean
+  /** under `shoal up`; absent: its leader was before 0.6.0 */
+  readonly linkLayout?: LinkLayout
 }
+
+/**
+ * A container's interfaces. docker: the way out comes last. separate: eth0 is only the way out, as in version 0.5.0.
+ * single: eth0 is the project's network and the way out.
+ */
+export type LinkLayout = 'docker' | 'separate' | 'single'
 
 export type TaskVerdict = 'open' | 'passed' | 'failed'
 

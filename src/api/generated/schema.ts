@@ -8609,9 +8609,14 @@ export const SCHEMA = {
           "previousSpecFailed"
          ]
         },
-        "_dockerLinksVersion": {
+        "_linkLayoutVersion": {
          "oneof": [
-          "dockerLinksVersion"
+          "linkLayoutVersion"
+         ]
+        },
+        "_linkLayout": {
+         "oneof": [
+          "linkLayout"
          ]
         },
         "_verifiesTls": {
@@ -8716,9 +8721,16 @@ export const SCHEMA = {
          "type": "Outcome",
          "id": 18
         },
-        "dockerLinksVersion": {
+        "linkLayoutVersion": {
          "type": "string",
          "id": 19,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "linkLayout": {
+         "type": "LinkLayout",
+         "id": 20,
          "options": {
           "proto3_optional": true
          }
@@ -9128,9 +9140,9 @@ export const SCHEMA = {
           "hungStarts"
          ]
         },
-        "_composeLinks": {
+        "_linkLayout": {
          "oneof": [
-          "composeLinks"
+          "linkLayout"
          ]
         }
        },
@@ -9281,13 +9293,20 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
-        "composeLinks": {
-         "type": "bool",
+        "linkLayout": {
+         "type": "LinkLayout",
          "id": 27,
          "options": {
           "proto3_optional": true
          }
         }
+       }
+      },
+      "LinkLayout": {
+       "values": {
+        "docker": 0,
+        "separate": 1,
+        "single": 2
        }
       },
       "TaskVerdict": {

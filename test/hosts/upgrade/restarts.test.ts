@@ -95,6 +95,8 @@ await describe('restarts after an upgrade', { concurrency: true }, () => {
       deploy: { ...QUICK, placement: { constraints: [`node.hostname==${host}`] } },
     })
     const services = { db: on('h1', SERVICES.db), app: on('h1', SERVICES.app), far: on('h2', SERVICES.db) }
+    await up(lab, released, 'idle', { db: on('h1', SERVICES.db) })
+    await lab.ok(1, 'service', 'scale', 'idle_db=0')
     await up(lab, released, 'shop', services)
     assert.equal(await wayOut(lab, 'shop_app'), 'eth1')
     await upgrade(lab, PRESENT, 2)
@@ -110,6 +112,9 @@ await describe('restarts after an upgrade', { concurrency: true }, () => {
     await crash(lab, 'shop_far', 2)
     await assertHangIsReplaced(lab, 'shop')
     assert.deepEqual([await wayOut(lab, 'shop_app'), await wayOut(lab, 'shop_far', 2)], ['eth1', 'eth1'])
+
+    await lab.ok(1, 'service', 'scale', '-d', 'idle_db=1')
+    assert.equal(await wayOut(lab, 'idle_db'), 'eth1')
 
     await up(lab, PRESENT, 'shop', { ...services, app: { ...services.app, environment: { NEW: '1' } } })
     assert.deepEqual([await wayOut(lab, 'shop_app'), await wayOut(lab, 'shop_db')], ['eth0', 'eth1'])
@@ -134,6 +139,8 @@ await describe('restarts after an upgrade', { concurrency: true }, () => {
     await Promise.all(stacks.map(async stack => assertHangIsReplaced(lab, stack)))
     const names = await Promise.all(stacks.map(async stack => wayOut(lab, `${stack}_app`)))
     assert.deepEqual(names, ['eth1', 'eth0', 'eth0'])
+    const counts = stacks.map(async stack => inside(lab, `${stack}_app`, 'ip -o -4 address | grep -c eth'))
+    assert.deepEqual(await Promise.all(counts), ['2', '2', '1'])
 
     await t.test('a downgrade names the services that could not start again, and no others', async () => {
       const api = new ApiClient({ kind: 'unix', path: lab.socket(1) })

@@ -1,5 +1,5 @@
 import { portSourceLabels } from '../../../../src/api/engine/port-sources.ts'
-import { COMPOSE_LINKS_LABEL, type NetworkedContainer } from '../../../network/container-networks.ts'
+import { COMPOSE_LINKS_LABEL, ONE_ADDRESS, type NetworkedContainer } from '../../../network/container-networks.ts'
 import type { ContainerRecord } from './container-record.ts'
 import { endpointsByNetwork } from './main-endpoint.ts'
 
@@ -8,6 +8,7 @@ export function networkedContainer(
   record: Pick<ContainerRecord, 'id' | 'name' | 'config' | 'hostConfig' | 'endpoints' | 'hasLeftMode'>,
 ): NetworkedContainer {
   const { config, hostConfig } = record
+  const links = config.Labels?.[COMPOSE_LINKS_LABEL]
   return {
     id: record.id,
     name: record.name,
@@ -20,7 +21,9 @@ export function networkedContainer(
     exposedPorts: Object.keys(config.ExposedPorts ?? {}),
     publishAllPorts: hostConfig.PublishAllPorts === true,
     portLabels: portSourceLabels(config.Labels ?? {}),
-    ...(config.Labels?.[COMPOSE_LINKS_LABEL] !== undefined && { composeLinks: { mayRoute: mayRoute(hostConfig) } }),
+    ...(links !== undefined && {
+      composeLinks: { mayRoute: mayRoute(hostConfig), hasOneAddress: links === ONE_ADDRESS },
+    }),
     dns: hostConfig.Dns ?? [],
     dnsSearch: hostConfig.DnsSearch ?? [],
     dnsOptions: hostConfig.DnsOptions ?? [],

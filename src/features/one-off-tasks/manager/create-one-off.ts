@@ -1,4 +1,4 @@
-import { composeLinksOf } from '../../../../manager/control/link-order.ts'
+import { linkLayoutOf } from '../../../../manager/control/link-order.ts'
 import { withNewestValues } from '../../../../manager/store/blob-versions.ts'
 import { findObject } from '../../../../manager/store/find-object.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
@@ -62,7 +62,7 @@ export function createOneOff(
     }),
     spec: oneOffSpec(tx, service, request, nodeId),
     serviceAnnotations: annotations,
-    ...composeLinksOf(service),
+    ...linkLayoutOf(service),
     // Disable logging: a dump or console session must not reach log servers, or viewers, who may read logs.
     logDriver: make('Driver', { name: 'none' }),
   }

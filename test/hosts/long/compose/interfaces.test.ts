@@ -6,6 +6,7 @@ import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
 import { Lab, run } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
 
+const ICC = 'com.docker.network.bridge.enable_icc'
 const FAST = { ...SLEEPER, stop_grace_period: '1s' }
 const ROUTER = { ...FAST, cap_add: ['NET_ADMIN'], sysctls: { 'net.ipv4.ip_forward': 1 } }
 const FILE = {
@@ -19,10 +20,16 @@ const FILE = {
     web: { ...FAST, command: ['sh', '-c', 'echo hello >/index.html; exec httpd -f -h /'], ports: ['8080:80'] },
     peer: { ...FAST, networks: { default: { interface_name: 'eth0' } } },
     hidden: { ...FAST, networks: ['inner'] },
+    several: { ...FAST, ports: ['8082:80/udp'], networks: ['inner', 'later', 'default'] },
+    preferring: { ...FAST, networks: { default: {}, later: { gw_priority: 1 } } },
+    closed: { ...FAST, ports: ['8083:80/udp'], networks: ['inner'] },
+    overlapping: { ...FAST, networks: ['bridged'] },
   },
   networks: {
     default: { ipam: { config: [{ subnet: '10.71.0.0/24' }] } },
     inner: { internal: true, ipam: { config: [{ subnet: '10.72.0.0/24' }] } },
+    later: { ipam: { config: [{ subnet: '10.73.0.0/24' }] } },
+    bridged: { ipam: { config: [{ subnet: '10.74.0.0/24' }] } },
   },
 }
 /** Runs in a new namespace, which it connects to that of the process $0. Pings the lab's router from there. */
@@ -37,6 +44,7 @@ let lab: Lab
 let project: LabProject
 before(async () => {
   lab = await Lab.up('shoallinks', 1)
+  await lab.ok(1, 'network', 'create', '--subnet', '10.74.0.0/16', '-o', `${ICC}=false`, 'docker_gwbridge')
   await lab.form(1, 1)
   project = new LabProject(lab, 'net')
   project.save(FILE)
@@ -55,8 +63,32 @@ for (const service of ['vpn', 'named'])
     assert.equal(status, 0, stdout + stderr)
   })
 
-test("the project's networks follow the way out, or have the names that they ask for", async () => {
-  assert.match(await addressOf('vpn', 'eth1'), /inet 10\.71\./)
+/** The container's interfaces by index, each with the beginning of its address. */
+async function linksOf(service: string): Promise<string> {
+  const listed = await project.run(`compose exec ${service} ip -4 -o address`)
+  return [...listed.matchAll(/(eth\d) +inet (\d+\.\d+)/g)].map(([, link, subnet]) => `${link}=${subnet}`).join(' ')
+}
+
+test('the network that leads out comes first, then the others by name, and the ingress network last', async () => {
+  assert.equal(await linksOf('several'), 'eth0=10.71 eth1=10.72 eth2=10.73 eth3=10.0')
+  assert.equal(await linksOf('preferring'), 'eth0=10.73 eth1=10.71')
+  assert.match(await project.run('compose exec preferring ip route'), /^default via 10\.73\.0\.1 dev eth0/)
+  assert.match(await project.run('compose exec preferring hostname -i'), /^10\.73\./)
+  assert.equal(await linksOf('closed'), 'eth0=10.72 eth1=10.74 eth2=10.0')
+})
+
+test("a network in the gateway bridge's subnet leaves eth0 to that bridge", async () => {
+  assert.match(await addressOf('overlapping', 'eth0'), /inet 10\.74\..*\/16/)
+  await project.run('compose exec overlapping ping -c 1 -W 5 10.99.0.254')
+})
+
+test('a container that is disconnected from its first network leaves through the gateway bridge', async () => {
+  await lab.ok(1, 'network', 'disconnect', 'net_later', await lab.ok(1, 'ps', '-q', '-f', 'name=net_preferring'))
+  await project.run('compose exec preferring ping -c 1 -W 5 10.99.0.254')
+})
+
+test("the project's networks have the names that they ask for", async () => {
+  assert.match(await addressOf('named', 'eth0'), /inet 10\.71\./)
   assert.match(await addressOf('named', 'eth1'), /inet 10\.72\./)
   assert.match(await addressOf('peer', 'eth0'), /inet 10\.71\./)
   assert.match(await addressOf('hidden', 'eth0'), /inet 10\.72\./)
