@@ -12,11 +12,13 @@ const LOG_TIMEOUT_MS = 5_000
 export class StartFailure extends ShoalError {
   readonly service: string
   readonly reason: string
+  readonly taskId: string | undefined
 
-  constructor(service: string, reason: string, details: string) {
+  constructor(service: string, reason: string, details: string, taskId?: string) {
     super('failed-precondition', 'stack-failed', `service ${service} failed to start: ${reason}${details}`)
     this.service = service
     this.reason = reason
+    this.taskId = taskId
   }
 }
 
@@ -31,7 +33,12 @@ export async function startFailure(
   const health = isUnhealthy ? await lastHealthLines(context, taskId) : []
   const silence = isUnhealthy && health.length === 0 ? '\nIts health check failed, and printed nothing.' : ''
   const lines = silence + section('Its health check printed', health) + section('Last log lines', log)
-  return new StartFailure(service, reason, `${lines}\nAll its tasks: shoal service ps --no-trunc ${service}${advice}`)
+  return new StartFailure(
+    service,
+    reason,
+    `${lines}\nAll its tasks: shoal service ps --no-trunc ${service}${advice}`,
+    taskId,
+  )
 }
 
 function section(title: string, lines: readonly string[]): string {
@@ -39,13 +46,17 @@ function section(title: string, lines: readonly string[]): string {
 }
 
 /** The last log lines of a task; none if they cannot be read. */
-async function lastLogLines(context: CliContext, taskId: string): Promise<readonly string[]> {
+export async function lastLogLines(
+  context: CliContext,
+  taskId: string,
+  tail = LOG_LINES_MAX,
+): Promise<readonly string[]> {
   const limit = new AbortController()
   const timer = context.clock.after(LOG_TIMEOUT_MS, () => limit.abort())
   const lines: string[] = []
   try {
     const stream = await context.api().stream('GET', `/tasks/${taskId}/logs`, {
-      query: { stdout: true, stderr: true, tail: LOG_LINES_MAX },
+      query: { stdout: true, stderr: true, tail },
       signal: AbortSignal.any([context.signal, limit.signal]),
     })
     for await (const { data } of readLogFrames(stream)) lines.push(...data.toString('utf8').trimEnd().split(/\r?\n/))
@@ -55,7 +66,7 @@ async function lastLogLines(context: CliContext, taskId: string): Promise<readon
   } finally {
     timer.cancel()
   }
-  return lines.slice(-LOG_LINES_MAX)
+  return lines.slice(-tail)
 }
 
 /** What the last health check of a task has printed; none if its container cannot be read. */

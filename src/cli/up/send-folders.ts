@@ -89,7 +89,7 @@ export async function readFolders(
 }
 
 /** Just after an election or a daemon's restart, a volume is unavailable until its node has reported it. */
-async function readSent(context: CliContext, stack: string, name: string): Promise<SentFiles | undefined> {
+export async function readSent(context: CliContext, stack: string, name: string): Promise<SentFiles | undefined> {
   const read = async () => context.api().get(`${routeOf(name)}/sent`, { stack })
   const readIfAvailable = async () =>
     read().catch((error: unknown) => {

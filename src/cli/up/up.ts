@@ -61,6 +61,7 @@ import { findLeftOut, readStoredImages } from './left-out.ts'
 import { makeRequest } from './make-request.ts'
 import { lackOfAnswers, observedText, observeNow, observeOverHttps, reservations } from './observations.ts'
 import { PulledServices } from './pulled-services.ts'
+import { warnOfRefusedWrites, withFormerWrites, withRefusedFilesWritable } from './refused-writes.ts'
 import { withPreStartReruns } from './rerun-pre-start.ts'
 import { rollOut, type Outcome, type RollOutOptions } from './roll-out.ts'
 import { servicesToDeploy, selectServices, withFlags } from './select-services.ts'
@@ -237,8 +238,12 @@ export const UP = command({
 })
 
 export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
-  const deployment = await loadDeployment(cluster, source, flags, checkout)
-  const { context, stack, model, start, ingress, info, pulled, isPreview } = deployment
+  return bringUp(cluster, await loadDeployment(cluster, source, flags, checkout))
+}
+
+/** Deploys the loaded files. Starts over if a task has failed on a read-only file that can be made writable. */
+async function bringUp(cluster: Cluster, deployment: Deployment): Promise<Outcome> {
+  const { context, flags, checkout, stack, model, start, ingress, info, pulled, isPreview } = deployment
   const isDryRun = flags['dry-run']
 
   const [project, origin] = await readProjectAndOrigin(deployment)
@@ -256,12 +261,22 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const commit = checkout && { ...checkout.commit, Inputs: checkBuilt?.(built) }
 
   warnOfInactiveServices(deployment)
-  const outcome = await deploy(deployment, project, {
-    ...applyServiceFlags(deployment, built, ingress),
-    ...(commit && { Commit: commit }),
-    ...(origin && { Origin: origin }),
-  })
+  let outcome: Outcome
+  try {
+    outcome = await deploy(deployment, project, {
+      ...applyServiceFlags(deployment, built, ingress),
+      ...(commit && { Commit: commit }),
+      ...(origin && { Origin: origin }),
+    })
+  } catch (error) {
+    const writable = await withRefusedFilesWritable(deployment, project, error)
+    if (writable === undefined) throw error
+    const state = await reconnecting(context, async () => readCluster(context, stack, writable))
+    return bringUp(cluster, { ...deployment, ...state, model: writable })
+  }
   if (!isDryRun) pulled?.delete(outcome.services)
+  if (outcome.isWatched === true)
+    await reconnecting(context, async () => warnOfRefusedWrites(deployment, project, outcome.services))
 
   if (flags.startsDependenciesOnly === true) return outcome
   if (!isDryRun) {
@@ -291,7 +306,10 @@ async function loadDeployment(
   if (isWorkingCopy && loaded.followWarning !== undefined) printError(context, loaded.followWarning)
   const pulled = isWorkingCopy ? new PulledServices(cluster) : undefined
   const unbuilt: string[] = []
-  const model = await chooseBuilds({ ...loaded, context, flags, pulled }, image => unbuilt.push(image))
+  const chosen = await chooseBuilds({ ...loaded, context, flags, pulled }, image => unbuilt.push(image))
+  const model = await reconnecting(context, async () =>
+    withFormerWrites({ context, stack, start, isPreview, model: chosen }, source.folder),
+  )
   const selected = servicesToDeploy({ stack, model }, start.services, flags)
   return { ...loaded, model, context, source, flags, checkout, selected, isPreview, isWorkingCopy, pulled, unbuilt }
 }

@@ -16,7 +16,7 @@ const SERVER = { ...FAST, command: ['sh', '-c', 'echo hello >/index.html; echo s
 let lab: Lab
 let peer: Peer
 before(async () => {
-  ;[lab, peer] = await Promise.all([Lab.up('pjhabits', 3), Peer.up('pjhabitspeer')])
+  ;[lab, peer] = await Promise.all([Lab.up('shoalways', 3), Peer.up('shoalwayspeer')])
   await lab.form(3, 1)
 })
 after(async () => dispose(lab, peer))
