@@ -33,7 +33,7 @@ describe('on two nodes', { concurrency: 2 }, () => {
   let lab: Lab
   let peer: Peer
   before(async () => {
-    ;[lab, peer] = await Promise.all([Lab.up('pjwritten', 2), Peer.up('pjwrittenpeer')])
+    ;[lab, peer] = await Promise.all([Lab.up('shoalwritten', 2), Peer.up('shoalwrittenpeer')])
     await lab.form(2, 1)
   })
   after(async () => dispose(lab, peer))
@@ -91,7 +91,7 @@ describe('on two nodes', { concurrency: 2 }, () => {
 describe('on the only node', () => {
   let world: FollowLab
   before(async () => {
-    world = await FollowLab.up('pjwritten1', 1)
+    world = await FollowLab.up('shoalwritten1', 1)
   })
   after(async () => dispose(world))
 
