@@ -20,7 +20,18 @@ function stateAfter(step: 'crash' | 'hang', service: Service, underCompose: stri
   const model = { services: { web: service } }
   const project: Project = { name: 'p', root: '/p', folder: 'p', files: [], variables: {}, model, steps: [step] }
   const phase = 'disturbed'
-  return { project, hosts: 3, steps: [step], phase, name: 'web', service, subject: 'state', underCompose, before: {} }
+  return {
+    project,
+    hosts: 3,
+    steps: [step],
+    phase,
+    name: 'web',
+    service,
+    subject: 'state',
+    underCompose,
+    before: {},
+    output: '',
+  }
 }
 
 test('a row is a promise: what Compose shows is then wrong under Shoal', () => {

@@ -22,6 +22,8 @@ export interface Case {
   readonly underCompose: string | undefined
   /** The service's facts at Shoal's previous settled moment. */
   readonly before: ServiceFacts
+  /** What `up` printed last. */
+  readonly output: string
 }
 
 /** The value that Shoal must show, or a test of it. */
@@ -72,7 +74,9 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
     return isCopy ? { expected: actual => actual === 'ro' || actual === given.underCompose } : undefined
   },
 
-  'an absolute path, a device or the Docker socket': ({ project, hosts, subject }) => {
+  'an absolute path, a device, the Docker socket or `host-gateway`': ({ project, hosts, subject, name, output }) => {
+    const gateway = subject.replace('answer of ', '')
+    if (output.includes(`services.${name}.extra_hosts: ${gateway} leads to whichever node`)) return ANY
     const shown = project.model.services[/^socket shows (.*)/.exec(subject)?.[1] ?? '']
     const isScaled = Object.values(project.model.services).some(
       each =>

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { Dice } from '../../hosts/long/builds/generated-builds/dice.ts'
 import { FEATURES, HEALTH_CHECK, type Draft } from './features.ts'
-import { EDITS, FAULTS, type Habit, type Step } from './project.ts'
+import { EDITS, FAULTS, IMAGE_CHECK, type Habit, type Step } from './project.ts'
 
 export const COUNTS_FILE = 'test/support/comparison/counts.tsv'
 const SERVICES_MAX = 5
@@ -109,8 +109,7 @@ function serviceOf(planned: Planned, all: readonly Planned[], draft: Draft): Key
   if ('mem_limit' in keys && features.includes('limits')) delete keys['mem_limit']
   const image = dice.maybe(0.15, () => 'VOLUME /var/lib/image')
   const isBuilt = features.includes('build')
-  if (isBuilt && dice.chance(0.3))
-    image.push(`HEALTHCHECK --interval=5s --retries=2 --start-period=30s CMD /.stand-in/check`)
+  if (isBuilt && dice.chance(0.3)) image.push(IMAGE_CHECK)
   return {
     ...(isBuilt ? { build: '.' } : { image: dice.pick(IMAGES) }),
     ...keys,

@@ -9,7 +9,7 @@ export interface Moment {
   readonly steps: readonly Step[]
   readonly phase: 'disturbed' | 'settled'
   readonly facts: Facts
-  /** What `up` printed. */
+  /** What `up` printed last. */
   readonly output: string
 }
 
@@ -33,7 +33,7 @@ export function differencesAt(
   underCompose: Facts,
   before: Facts,
 ): readonly Difference[] {
-  const { steps, phase, facts } = moment
+  const { steps, phase, facts, output } = moment
   return pairsOf(facts, underCompose).flatMap(({ name, subject }) => {
     const actual = facts[name]?.[subject]
     const theirs = underCompose[name]?.[subject]
@@ -48,6 +48,7 @@ export function differencesAt(
       subject,
       underCompose: theirs,
       before: before[name] ?? {},
+      output,
     }
     const expected = expectedOf(given)
     if (isMet(expected, actual)) return []

@@ -2,6 +2,7 @@
 import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { debuglog } from 'node:util'
 import type { Output } from '../lab.ts'
 import { differencesAt, keyOf, type Difference, type Moment } from './judge.ts'
 import { Observer, type Facts, type ServiceFacts } from './observe.ts'
@@ -16,6 +17,7 @@ const SETTLE_MS = { disturbed: 180_000, settled: 60_000 }
 /** Names and ports follow a container's start by a moment. */
 const LOOKS_MAX = 4
 const AWAY_MS = 4000
+const debug = debuglog('lives')
 
 export class Life {
   readonly project: Project
@@ -144,7 +146,7 @@ export class Life {
       steps: this.#steps,
       phase,
       facts: { ...facts, '': { outcome } },
-      output: result?.stdout ?? '',
+      output: result?.stdout ?? this.moments.at(-1)?.output ?? '',
     })
     const hasFailed = phase === 'settled' && outcome === 'failed'
     const isOver = hasFailed || (this.#isCompose && phase === 'disturbed' && result !== undefined)
@@ -159,6 +161,8 @@ export class Life {
     for (const each of found) this.differences.set(keyOf(each), this.differences.get(keyOf(each)) ?? each)
     this.hasEnded = hasFailed || isAstray
     this.moments.push(moment)
+    const where = this.#platform.rootOf(this.project)
+    debug('%d s: %s: %s, %s: %s', Math.round(process.uptime()), where, this.#steps.at(-1) ?? 'up', phase, outcome)
     if (phase === 'settled') this.#before = moment.facts
     return moment.facts
   }

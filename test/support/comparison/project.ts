@@ -104,6 +104,7 @@ export interface Project {
   readonly steps: readonly Step[]
 }
 
+export const IMAGE_CHECK = 'HEALTHCHECK --interval=5s --retries=2 --start-period=30s CMD /.stand-in/check'
 const FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml']
 const FIRST_PORTS = 1000
 const PORTS_COUNT = 2000
@@ -126,11 +127,21 @@ export async function loadProject(name: string, source: string, root: string): P
   const env = { ...variables, COMPOSE_FILE: files.join(':'), HOME: root }
   const config = await runIn(join(root, folder), [CURRENT_DOCKER.compose, 'config'], env)
   if (config.status !== 0) throw new Error(`Compose refuses ${source}: ${config.stdout}`)
-  const model = parse(config.stdout.replace(/^time=.*\n/gm, '')) as Model
+  const model = withImageChecks(parse(config.stdout.replace(/^time=.*\n/gm, '')) as Model)
   const ignored = model['x-life']?.ignored
   if (ignored !== undefined) writeFileSync(join(root, folder, '.gitignore'), `${ignored.join('\n')}\n`)
   await runIn(join(root, name), ['sh', '-c', 'git init -q && git add -A'], {})
   return { name, root, folder, files, variables, model, steps: model['x-life']?.steps ?? WHOLE_LIFE }
+}
+
+/** If others wait for a service to be healthy, and the file has no check, its real image has one. */
+function withImageChecks(model: Model): Model {
+  const services = Object.entries(model.services).map(([name, service]) => {
+    if (hasHealthCheck(service) || dependentsOf(model, name, 'service_healthy').length === 0) return [name, service]
+    const standIn = service['x-stand-in']
+    return [name, { ...service, 'x-stand-in': { ...standIn, image: [...(standIn?.image ?? []), IMAGE_CHECK] } }]
+  })
+  return { ...model, services: Object.fromEntries(services) as Model['services'] }
 }
 
 /** Runs a command without input. Its `stdout` has both streams. */

@@ -3,6 +3,7 @@ x-life:
   steps: []
 x-app: &app
   image: example/forum
+  environment: { DB_HOST: host.docker.internal }
   extra_hosts: ['host.docker.internal:host-gateway']
 services:
   web: *app
