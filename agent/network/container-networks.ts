@@ -1,9 +1,9 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 
-/** Marks a task's container whose eth0 is the way out, as under Compose. */
+/** Marks a task's container whose interfaces are laid out for `shoal up`. */
 export const COMPOSE_LINKS_LABEL = 'shoal.compose-interfaces'
-/** The label's value if eth0 is on the project's network too. With any other, it is on the gateway bridge. */
+/** The label's value if eth0 is on the project's network. With any other, it is on the gateway bridge. */
 export const ONE_ADDRESS = 'one-address'
 
 /** Network settings of a container, as far as networking needs them. */

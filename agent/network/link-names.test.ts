@@ -40,10 +40,12 @@ function orderOf(networks: string, container: Container): string {
     .join(' ')
 }
 
-test('with one address, the overlay that leads out is connected first, and the ingress network last', () => {
+test("with one address, networks come by name and the ingress network last, but a router's way out first", () => {
   assert.equal(orderOf('ingress db out uplink', ONE_ROUTER), 'out=eth0 db=eth1 ingress=eth2 uplink=')
   assert.equal(orderOf('out db=eth0 uplink gateway', ONE), 'db=eth0 out=eth1 gateway=eth2 uplink=')
-  assert.equal(orderOf('ingress app lan1', ONE), 'lan1=eth0 app=eth1 ingress=eth2')
+  assert.equal(orderOf('ingress out internal uplink', ONE), 'internal=eth0 out=eth1 ingress=eth2 uplink=')
+  assert.equal(orderOf('app lan1 lan2', ONE), 'lan2=eth0 app=eth1 lan1=eth2')
+  assert.equal(orderOf('ingress app lan1', ONE_ROUTER), 'lan1=eth0 app=eth1 ingress=eth2')
 })
 
 test('if no overlay leads out, only a router has the gateway bridge as eth0', () => {

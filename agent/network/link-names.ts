@@ -12,7 +12,7 @@ export function asksForFirstLink({ settings }: Joining): boolean {
 
 /**
  * Gives each network the interface name that it asks for, and numbers the others: in the given order as in Docker, or
- * so that eth0 is the way out as under Compose (D-943).
+ * as under Compose (D-943), or so that eth0 is the gateway bridge as in version 0.5.0.
  * @returns the networks in the order in which to connect them, which decides the indexes and the host name's address
  */
 export function withLinkNames(
@@ -25,7 +25,7 @@ export function withLinkNames(
   const needsGatewayFirst =
     composeLinks.mayRoute && joinings.some(({ isHidden }) => isHidden) && !joinings.some(({ leadsOut }) => leadsOut)
   if (composeLinks.hasOneAddress === true && !needsGatewayFirst) {
-    const ordered = withProjectFirst(joinings, isIngress)
+    const ordered = withProjectFirst(joinings, composeLinks.mayRoute, isIngress)
     return [...numbered(ordered, ordered), ...joinings.filter(({ uplinkOf }) => uplinkOf !== undefined)]
   }
   const isOverruled = (joining: Joining): boolean =>
@@ -52,16 +52,24 @@ function numbered(
   return joinings.map(joining => ({ ...joining, link: names.get(joining) }))
 }
 
-/** The project's networks, beginning with the one that leads out; then the gateway bridge and the ingress network. */
-function withProjectFirst(joinings: readonly Joining[], isIngress: IsIngress): readonly Joining[] {
+/**
+ * The project's networks in Compose's order, by gateway priority and name; then the gateway bridge and the ingress
+ * network. A router begins with the network that leads out.
+ */
+function withProjectFirst(joinings: readonly Joining[], mayRoute: boolean, isIngress: IsIngress): readonly Joining[] {
   const rank = (joining: Joining): number => {
     if (asksForFirstLink(joining)) return 0
-    if (joining.leadsOut !== undefined) return 1
     if (isIngress(joining.network.id)) return 4
-    return joining.isHidden ? 3 : 2
+    if (joining.isHidden) return 3
+    return mayRoute && (joining.leadsOut !== undefined || joining.network.hasWayOut) ? 1 : 2
   }
-  const inContainer = joinings.filter(({ uplinkOf }) => uplinkOf === undefined)
-  return withWayOutFirst(inContainer, isIngress).toSorted((a, b) => rank(a) - rank(b))
+  return joinings
+    .filter(({ uplinkOf }) => uplinkOf === undefined)
+    .sort((a, b) => rank(a) - rank(b) || byGatewayOrder(a, b))
+}
+
+function byGatewayOrder(a: Joining, b: Joining): number {
+  return (b.settings.GwPriority ?? 0) - (a.settings.GwPriority ?? 0) || (a.network.name < b.network.name ? -1 : 1)
 }
 
 /** The way out, then the project's networks by name, and the ingress network last. */

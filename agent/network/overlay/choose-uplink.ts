@@ -44,13 +44,12 @@ function mayLeadOut(joining: Joining): joining is OverlayJoining {
   return network instanceof OverlayNetwork && !network.isInternal && !network.table.ingress
 }
 
-/** Docker's order of gateways, except that a network which is named eth0 comes before those of equal priority. */
+/** Among networks of equal priority, the one that becomes eth0 leads out, unless it lacks IPv4. */
 function byPreference(a: OverlayJoining, b: OverlayJoining): number {
-  const isDual = (joining: OverlayJoining): number => Number(FAMILIES.every(family => hasAddress(joining, family)))
   return (
     (b.settings.GwPriority ?? 0) - (a.settings.GwPriority ?? 0) ||
     Number(asksForFirstLink(b)) - Number(asksForFirstLink(a)) ||
-    isDual(b) - isDual(a) ||
+    Number(hasAddress(b, 4)) - Number(hasAddress(a, 4)) ||
     (a.network.name < b.network.name ? -1 : 1)
   )
 }

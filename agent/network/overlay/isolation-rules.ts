@@ -23,6 +23,7 @@ export function isolationChain(table: OverlayTable, hostAddress: string): string
     ct state established,related,untracked accept
     ${ip} daddr != ${table.subnet} accept
     ${ip} daddr ${hostAddress} accept
+    ${ip} daddr ${table.gateway || hostAddress} accept
     meta mark set 0
     meta mark set ${ip} saddr map @numbers
     meta mark 0 drop comment "a container we have not heard of yet: it tries again"

@@ -22,6 +22,8 @@ const FILE = {
     hidden: { ...FAST, networks: ['inner'] },
     several: { ...FAST, ports: ['8082:80/udp'], networks: ['inner', 'later', 'default'] },
     preferring: { ...FAST, networks: { default: {}, later: { gw_priority: 1 } } },
+    behind: { ...FAST, networks: ['inner', 'later'] },
+    both: { ...ROUTER, networks: ['inner', 'later'] },
     closed: { ...FAST, ports: ['8083:80/udp'], networks: ['inner'] },
     overlapping: { ...FAST, networks: ['bridged'] },
   },
@@ -55,7 +57,7 @@ after(async () => dispose(lab))
 const addressOf = async (service: string, link: string): Promise<string> =>
   project.run(`compose exec ${service} ip -4 -o address show ${link}`)
 
-for (const service of ['vpn', 'named'])
+for (const service of ['vpn', 'named', 'both'])
   test(`a client behind ${service} gets out through a masquerade rule on eth0`, async () => {
     const id = await lab.ok(1, 'ps', '-q', '-f', `name=net_${service}`)
     const pid = await lab.ok(1, 'inspect', '-f', '{{.State.Pid}}', id)
@@ -69,11 +71,13 @@ async function linksOf(service: string): Promise<string> {
   return [...listed.matchAll(/(eth\d) +inet (\d+\.\d+)/g)].map(([, link, subnet]) => `${link}=${subnet}`).join(' ')
 }
 
-test('the network that leads out comes first, then the others by name, and the ingress network last', async () => {
+test('networks come by gateway priority and name, as under Compose, and the ingress network last', async () => {
   assert.equal(await linksOf('several'), 'eth0=10.71 eth1=10.72 eth2=10.73 eth3=10.0')
   assert.equal(await linksOf('preferring'), 'eth0=10.73 eth1=10.71')
   assert.match(await project.run('compose exec preferring ip route'), /^default via 10\.73\.0\.1 dev eth0/)
   assert.match(await project.run('compose exec preferring hostname -i'), /^10\.73\./)
+  assert.equal(await linksOf('behind'), 'eth0=10.72 eth1=10.73')
+  await project.run('compose exec behind ping -c 1 -W 5 10.99.0.254')
   assert.equal(await linksOf('closed'), 'eth0=10.72 eth1=10.74 eth2=10.0')
 })
 

@@ -225,6 +225,12 @@ await describe('one address', { skip }, () => {
       assert.notEqual(await inside(1, 'edge', call(address)), '', address)
     await onHost(1, 'timeout 30 socat TCP-LISTEN:9001 SYSTEM:hostname >/dev/null 2>&1 &')
     assert.equal(await inside(1, 'edge', call(`${gateway}:9001,retry=20,interval=0.1`)), 'h1')
+    assert.notEqual(await inside(3, 'apart', call(`${gateway}:8082`)), '')
+  })
+
+  test('a virtual IP leads to a container of the same host, and to the caller itself', async () => {
+    assert.match(await inside(1, 'vpn', call('edge:80')), seenAs(await inside(1, 'vpn', 'hostname -i')))
+    assert.equal(await inside(1, 'edge', echo('edge:81', 1472)), '1472')
   })
 
   test('sidecars, and encrypted and isolated networks, have a way out', async () => {
@@ -254,7 +260,8 @@ await describe('one address', { skip }, () => {
 
   test('a restarted daemon interrupts no connection, and repairs the rules that the doctor finds changed', async () => {
     await outside(`timeout 60 socat TCP-LISTEN:9002,reuseaddr PIPE >/dev/null 2>&1 &`)
-    const talk = `(echo before; until [ -e /go ]; do sleep 0.2; done; echo after) | socat - TCP:${OUTSIDE}:9002,retry=20`
+    const talk = `(echo before; until [ -e /go ]; do sleep 0.2; done; echo after) |
+      socat - TCP:${OUTSIDE}:9002,retry=20`
     await inside(1, 'six', `(${talk} >/heard) >/dev/null 2>&1 & until [ -s /heard ]; do sleep 0.1; done`)
     const id = await lab.ok(1, 'network', 'inspect', '-f', '{{.Id}}', 'net_default')
     await onHost(1, `nsenter --net=${lab.folder}/h1/exec/netns/ov-${id} nft flush chain ip shoal_uplinks postrouting`)
