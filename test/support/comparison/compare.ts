@@ -6,7 +6,7 @@ import { ComposeHost, ShoalHosts, type Platform } from './platform.ts'
 import { claimsOf, HOST_STEPS, type Project, type Step } from './project.ts'
 
 /** Projects on the same hosts at once. More would starve their health checks on two cores. */
-const ROUND_MAX = 12
+const ROUND_MAX = 15
 /** The last release is not on trial, so its own faults are not waited out. */
 const RELEASE_SETTLE_MS = 30_000
 
@@ -133,12 +133,16 @@ function resultOf(hosts: number, underCompose: Life, ours: Life, released: Life 
   const { project } = ours
   const isUpgraded = ({ steps }: Moment): boolean => steps.includes('upgrade')
   const back = (released?.moments ?? []).flatMap((moment, at) => {
-    const [own, theirs] = [ours.moments[at], underCompose.moments[at]]
-    const hasLooked = own !== undefined && !(ours.hasEnded && own === ours.moments.at(-1))
-    return hasLooked && theirs && !isUpgraded(moment) ? stepsBack(own, moment, theirs) : []
+    const [mine, theirs] = [ours.moments[at], underCompose.moments[at]]
+    const hasLooked = mine !== undefined && !(ours.hasEnded && mine === ours.moments.at(-1))
+    return hasLooked && theirs && !isUpgraded(moment) ? stepsBack(mine, moment, theirs) : []
   })
-  // What the release had wrong may stay so until the service is changed.
-  const upgraded = [...(released?.differences.values() ?? [])].filter(({ moment }) => isUpgraded(moment))
+  // What the release had wrong may stay so until the service is changed, or take a restart to put right.
+  const own = [...(released?.differences.values() ?? [])]
+  const isCorrection = ({ name, subject }: Difference): boolean =>
+    subject === 'restarted' &&
+    own.some(each => !isUpgraded(each.moment) && each.name === name && /^(\$|files in )/.test(each.subject))
+  const upgraded = own.filter(each => isUpgraded(each.moment) && !isCorrection(each))
   const found = [
     ...ours.differences.values(),
     ...back,

@@ -56,8 +56,11 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
 
   'an update': UNSEEN,
 
-  'a failed deployment': ({ steps, phase, subject, before }) => {
+  'a failed deployment': given => {
+    const { steps, phase, subject, before } = given
     if (steps.at(-1) !== 'broken' || phase !== 'disturbed') return undefined
+    // A rollback runs no job again, so the last run may be the failed one.
+    if (isJob(given)) return ANY
     return { expected: subject === 'outcome' ? 'failed' : before[subject] }
   },
 

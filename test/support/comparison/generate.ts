@@ -28,7 +28,7 @@ export function generateProject(seed: number, folder: string): void {
   const dice = new Dice(seed)
   const planned = plan(dice)
   const files: Record<string, string> = {
-    '.env': 'PASSWORD="a b#c"\nCOLOR=#363636\nGREETING=hello # to all\n',
+    '.env': `PASSWORD="a b#c"\n${dice.chance(0.2) ? 'COLOR=#363636\n' : ''}GREETING=hello # to all\n`,
     '.gitignore': '.env\ndist\ndata\n',
     'token.txt': 'secret\n',
     'settings.ini': '[main]\n',

@@ -8,7 +8,7 @@ const OUTPUT_LINES = 25
 
 export const VERDICTS = [
   'the same',
-  'the same, but a file is read-only',
+  'the same, but a mount is read-only',
   'meets a known fault',
   'differs',
   'fails under Compose too',
@@ -26,7 +26,7 @@ export function verdictOf({ project, moments, differences, known, composeFailure
         moments[0]?.facts[name]?.[`access to ${mount.target}`] === 'ro',
     ),
   )
-  return hasReadOnly ? 'the same, but a file is read-only' : 'the same'
+  return hasReadOnly ? 'the same, but a mount is read-only' : 'the same'
 }
 
 /** The verdict, the first difference of each kind, and what `up` printed at the first of them. */

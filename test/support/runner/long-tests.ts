@@ -154,7 +154,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
       changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
-      sidecars:90 service-groups:70 secret-variables:110 env-files:5 project-habits:55 written-files:105
+      one-address:90 sidecars:90 service-groups:70 secret-variables:110 env-files:5 project-habits:55 written-files:105
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-faults:330`,
     related: 'upgrade/compose-meaning upgrade/services-with-data upgrade/restarts upgrade/compose-projects',
@@ -240,7 +240,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
-      running-update:120 restarts:100 cluster-backups:70
+      running-update:120 restarts:100 cluster-backups:70 interfaces:90
       compose-projects:180 services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
