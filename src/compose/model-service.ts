@@ -180,6 +180,8 @@ export interface RelativeSource {
   readonly path: string
   /** True if the file explicitly says `rw` or `read_only: false`. */
   readonly asksToWrite: boolean
+  /** The absolute paths of the data folders in it, which are left out of its copy and mounted from their volumes. */
+  readonly without?: readonly string[]
 }
 
 export interface HealthcheckModel {

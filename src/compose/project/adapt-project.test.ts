@@ -145,9 +145,29 @@ test('all mounts of a data folder, or of a part of it, get one volume', async ()
   assert.equal(webOf(await adapt(compose, files, { localNode: 'n1' })).volumes?.[0]?.type, 'bind')
 })
 
-test('a folder in which another service keeps data is not sent as a copy', async () => {
-  const said = await refusal(mounting('./site:/site:ro', './site/uploads:/uploads'), { 'site/uploads/a': 'x' })
-  assert.match(said, /lacks what web writes to \.\/site\/uploads: give both the same named volume/)
+test('a read-only folder is sent without a data folder in it, whose volume is mounted there', async () => {
+  const files = { 'site/index.php': 'x', 'site/uploads/a': 'x' }
+  const project = await adapt(mounting('./site:/site:ro', './site/uploads:/uploads'), files)
+  const mounts = webOf(project).volumes?.map(({ type, target, read_only: isReadOnly }) => [type, target, isReadOnly])
+  assert.deepEqual(mounts, [
+    ['image', '/site', true],
+    ['volume', '/uploads', undefined],
+    ['volume', '/site/uploads', true],
+  ])
+  assert.deepEqual(
+    project.folders[0]?.entries.map(({ name }) => name),
+    ['', 'index.php', 'uploads'],
+  )
+  const own = await adapt(mounting('./site:/site:ro', './site/uploads:/site/uploads'), files)
+  assert.deepEqual(
+    webOf(own).volumes?.map(({ read_only: isReadOnly }) => isReadOnly),
+    [true, undefined],
+  )
+})
+
+test('a folder in which another service writes a file is not sent as a copy', async () => {
+  const said = await refusal(mounting('./site:/site:ro', './site/app.db:/app.db'), { 'site/app.db': 'x' })
+  assert.match(said, /lacks what web writes to \.\/site\/app.db: give both the same named volume/)
 })
 
 test('a job runs once and without a health check, and a service that is no server may finish', async () => {

@@ -1,6 +1,6 @@
 /** Writable relative mounts such as `./data`, which become volumes because the nodes lack the project's folder. */
 import { existsSync, realpathSync } from 'node:fs'
-import { basename, isAbsolute, join, relative, sep } from 'node:path'
+import { basename, isAbsolute, join, posix, relative, sep } from 'node:path'
 import { previewIdOf } from '../../api/swarm/labels/preview.ts'
 import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
@@ -13,6 +13,8 @@ import { isWithin } from './local-tree.ts'
 import { mapServices } from './map-services.ts'
 import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
 import { hasFiles, isWritten, kindOf, needsSeveralNodes } from './written-mounts.ts'
+
+const NO_COPY = { nocopy: true }
 
 /** A folder or file of the project whose data a volume keeps. */
 export interface DataFolder {
@@ -132,7 +134,13 @@ export function withDataVolumes(
   const converted = mapServices(model, (service, name) =>
     service.volumes === undefined || !uses.some(use => use.name === name)
       ? service
-      : { ...service, volumes: service.volumes.map(mount => asVolume(mount, folders)) },
+      : {
+          ...service,
+          volumes: withInnerVolumes(
+            service.volumes.map(mount => asVolume(mount, folders)),
+            folders,
+          ),
+        },
   )
   return { model: { ...converted, volumes: { ...model.volumes, ...Object.fromEntries(volumes) } }, folders }
 }
@@ -243,6 +251,27 @@ function asVolume(mount: MountModel, folders: readonly DataFolder[]): MountModel
     ...(isReadOnly === true && { read_only: true }),
     ...(subpath !== '' && { volume: { subpath, nocopy: true } }),
   }
+}
+
+/** A read-only copy of `.` would lack what is written to `./data`, so that folder's volume is mounted inside it. */
+function withInnerVolumes(mounts: readonly MountModel[], folders: readonly DataFolder[]): readonly MountModel[] {
+  const inside = ({ source = '', relative: written }: MountModel): readonly DataFolder[] =>
+    written === undefined ? [] : folders.filter(each => each.content !== 'file' && isWithin(source, each.source))
+  const inner = mounts.flatMap(outer =>
+    inside(outer).flatMap((folder): readonly MountModel[] => {
+      const { source = '', target: top = '' } = outer
+      const target = posix.join(top, withSlashes(relative(source, folder.source)))
+      const isHidden = mounts.some(
+        ({ target: other = '' }) => !isWithin(other, top) && isWithin(top, other) && isWithin(other, target),
+      )
+      return isHidden ? [] : [{ type: 'volume', source: folder.volume, target, read_only: true, volume: NO_COPY }]
+    }),
+  )
+  const outer = mounts.map(mount => {
+    const without = inside(mount).map(({ source }) => source)
+    return mount.relative && without.length > 0 ? { ...mount, relative: { ...mount.relative, without } } : mount
+  })
+  return [...outer, ...inner]
 }
 
 function isOfPreview({ deploy }: ServiceModel): boolean {

@@ -31,10 +31,11 @@ export interface LocalTree {
 
 /**
  * Lists a file or folder without `.git`, which changes with each commit. Symbolic links in it are not followed.
+ * @param leftOut the names of entries to leave out too, such as `storage/uploads`
  * @returns the tree, or an error message if it cannot be sent
  * @throws the errors of the file system
  */
-export function listTree(source: string): LocalTree | string {
+export function listTree(source: string, leftOut: readonly string[] = []): LocalTree | string {
   const entries: TreeEntry[] = []
   const skipped: string[] = []
   let bytes = 0
@@ -46,7 +47,9 @@ export function listTree(source: string): LocalTree | string {
     else entries.push(entry)
     if ((bytes += entry?.size ?? 0) > TREE_BYTES_MAX) return `it is larger than ${TREE_BYTES_MAX / 2 ** 20} MiB`
     if (entry?.type !== 'directory') continue
-    const names = readdirSync(path.join(source, name)).filter(each => each !== '.git')
+    const names = readdirSync(path.join(source, name)).filter(
+      each => each !== '.git' && !leftOut.includes(path.posix.join(name, each)),
+    )
     if (entries.length + skipped.length + waiting.length + names.length > TREE_ENTRIES_MAX)
       return `it has more than ${TREE_ENTRIES_MAX} files and folders`
     for (const each of names.sort().reverse()) waiting.push(path.posix.join(name, each))

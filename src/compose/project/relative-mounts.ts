@@ -133,7 +133,10 @@ function examine(mount: MountModel, rules: MountRules): Shipment | string {
       'is writable, and cannot become a volume for this service. ' +
       `If it only reads it, write "${relative?.path}:${target}:ro"; otherwise use ${namedVolumeAdvice(mount)}`
     )
-  const written = rules.written.find(other => isWithin(other.source, source) || isWithin(source, other.source))
+  const without = relative?.without ?? []
+  const written = rules.written
+    .filter(other => !without.some(folder => isWithin(folder, other.source)))
+    .find(other => isWithin(other.source, source) || isWithin(source, other.source))
   if (written !== undefined)
     return (
       `would be a copy, which lacks what ${written.service} writes to ${written.path}: ` +
@@ -151,7 +154,10 @@ function examine(mount: MountModel, rules: MountRules): Shipment | string {
       `is outside the project (${real} is not in ${rules.root}), so it is not sent. Copy it into the project, ` +
       `name a file under "secrets" or "configs", ${NODE_PATH_HINT}`
     )
-  const tree = listTree(real)
+  const tree = listTree(
+    real,
+    without.map(folder => pathFrom(source, folder).replaceAll(sep, '/')),
+  )
   if (typeof tree === 'string')
     return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH_HINT}`
   if (tree.entries.length === 0)

@@ -18,7 +18,7 @@ export function countFeatures(projects: readonly Project[]): string {
     )
   })
   const sizes = projects.map(({ model }) => String(Object.keys(model.services).length))
-  const head = `# ${projects.length} public projects with ${services.length} services, by npm run bench -- compose --count`
+  const head = `# ${projects.length} public projects with ${services.length} services`
   return `${[head, ...rowsOf('project', sizes), ...rowsOf('service', services)].join('\n')}\n`
 }
 

@@ -76,7 +76,7 @@ function ports(
   return [name, { isIn, keys: ({ port }) => ({ ports: [entry(port())] }) }]
 }
 
-export const HEALTH_CHECK = { test: 'true', interval: '5s', retries: 2, start_period: '30s', start_interval: '2s' }
+export const HEALTH_CHECK = { test: 'true', interval: '15s', retries: 2, start_period: '30s', start_interval: '2s' }
 const VARIABLES = [
   { PASSWORD: '${PASSWORD:?}', MODE: '${MODE:-production}', PRICE: '$$5', COLOR: '${COLOR:-white}' },
   ['DEBUG=false', 'URL=http://db:5432/?a=b&c', 'EMPTY=', 'UNSET'],

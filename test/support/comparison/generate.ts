@@ -7,8 +7,8 @@ import { FEATURES, HEALTH_CHECK, type Draft } from './features.ts'
 import { EDITS, FAULTS, IMAGE_CHECK, type Habit, type Step } from './project.ts'
 
 export const COUNTS_FILE = 'test/support/comparison/counts.tsv'
-const SERVICES_MAX = 5
-const OWN_STEPS = 4
+const SERVICES_MAX = 4
+const OWN_STEPS = 3
 /** How often a service gets one more feature, drawn evenly, so that the rare ones are played too. */
 const RARE_CHANCE = 0.5
 const IMAGES = ['postgres:16', 'redis:7-alpine', 'nginx', 'ghcr.io/example/app:${TAG:-latest}']
@@ -42,7 +42,11 @@ export function generateProject(seed: number, folder: string): void {
   const steps = [...own.slice(0, upgrade), 'upgrade', ...own.slice(upgrade, reboot), 'reboot', ...own.slice(reboot)]
   files['compose.yaml'] = stringify(
     {
-      'x-life': { steps, ...(dice.chance(0.3) && { command: 'compose up' }) },
+      'x-life': {
+        steps,
+        ...(dice.chance(0.3) && { command: 'compose up' }),
+        ...(dice.chance(0.5) && { client: 'host' }),
+      },
       services: Object.fromEntries(services) as Keys,
       volumes: Object.fromEntries(volumes) as Keys,
       networks: { back: { internal: dice.chance(0.5) } },

@@ -105,5 +105,6 @@ function isBlamed({ output }: Moment, name: string): boolean {
 export function describe({ moment, name, subject, actual, expected, against }: Difference): string {
   const step = `${moment.steps.at(-1) ?? 'the first up'}${moment.phase === 'disturbed' ? ', before any repair' : ''}`
   const quote = (value: string | undefined): string => (value === undefined ? 'nothing' : JSON.stringify(value))
-  return `after ${step}: ${name === '' ? '' : `${name}, `}${subject} is ${quote(actual)}; by ${against} it is ${quote(expected)}`
+  const fact = name === '' ? subject : `${name}, ${subject}`
+  return `after ${step}: ${fact} is ${quote(actual)}; by ${against} it is ${quote(expected)}`
 }

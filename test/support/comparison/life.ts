@@ -122,17 +122,21 @@ export class Life {
     if (this.hasEnded) return
     const { model } = this.project
     const servers = serversOf(model)
-    const inState = (state: string): readonly string[] =>
-      servers.filter(name => facts[name]?.['state']?.includes(state))
-    await this.#observer.tell(inState('hangs'), 'resume')
+    const isWhole = servers.every(name => /^(serves|hangs)/.test(facts[name]?.['state'] ?? ''))
+    await this.#resumeHanging(await this.#observer.glance())
     // Under Compose, a sidecar stays in the network of its owner's dead container.
     const sidecars = servers.filter(
       name => this.#isCompose && model.services[name]?.network_mode?.startsWith('service:'),
     )
     await this.#observer.tell(sidecars, 'crash')
-    const isWhole = inState('serves').length + inState('hangs').length === servers.length && sidecars.length === 0
-    const result = isWhole ? undefined : await this.#up({})
-    await this.#record('settled', result, true)
+    await this.#record('settled', isWhole && sidecars.length === 0 ? undefined : await this.#up({}), true)
+  }
+
+  /** @returns whether any service was hanging */
+  async #resumeHanging(facts: Facts): Promise<boolean> {
+    const hanging = Object.keys(facts).filter(name => facts[name]?.['state']?.includes('hangs'))
+    if (hanging.length > 0) await this.#observer.tell(hanging, 'resume')
+    return hanging.length > 0
   }
 
   get #isCompose(): boolean {
@@ -172,18 +176,22 @@ export class Life {
     const began = performance.now()
     for (let facts = first; ; facts = await this.#observer.glance()) {
       const states = this.#statesIn(facts)
+      const { phase } = momentOf(states)
+      // After a repair, a service can still begin to hang for lack of one that was hanging.
+      if (this.#isCompose && phase === 'settled' && (await this.#resumeHanging(facts))) continue
       const isSettled = this.#isCompose
         ? !Object.values(states).some(({ state }) => state?.includes('starts'))
         : !this.#judge(momentOf(states)).some(({ subject }) => subject === 'state')
       const waited = performance.now() - began
-      if (isSettled || waited > Math.min(SETTLE_MS[momentOf(states).phase], this.waitMsMax)) return states
+      if (isSettled || waited > Math.min(SETTLE_MS[phase], this.waitMsMax)) return states
       await sleep(Math.min(POLL_MS + waited / 4, POLL_MS_MAX))
     }
   }
 
-  /** Under Compose, a service that restarts for lack of a stopped dependency would never settle. */
+  /** Under Compose, a service that restarts for lack of a dependency would never settle. */
   #statesIn(facts: Facts): Facts {
-    const isGone = (name: string): boolean => facts[name]?.['state'] === 'stopped' || lacksDependency(name)
+    const isGone = (name: string): boolean =>
+      /stopped|hangs/.test(facts[name]?.['state'] ?? '') || lacksDependency(name)
     const lacksDependency = (name: string): boolean =>
       /starts|hangs/.test(facts[name]?.['state'] ?? '') && needsOf(this.project.model, name).some(isGone)
     const stateOf = (name: string): string =>

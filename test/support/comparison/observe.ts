@@ -13,6 +13,7 @@ import { canCall, habitsOf, networksOf, replicasOf, serversOf, type Model, type 
 import {
   BASE_IMAGE,
   kindOf,
+  LIMITS,
   listenersOf,
   mountsOf,
   portOf,
@@ -40,7 +41,6 @@ interface Found {
 
 const ORDER_MS = 3000
 const ORDER_POLL_MS = 100
-const LIMITS: Readonly<Record<string, string>> = { nofile: 'open files', nproc: 'processes', memlock: 'locked memory' }
 const CGROUP_FILES: Readonly<Record<string, string>> = {
   memory: 'memory.max memory/memory.limit_in_bytes',
   cpus: 'cpu.max cpu/cpu.cfs_quota_us',

@@ -1,5 +1,5 @@
 /** The hosts on which projects live: dockerd with Compose, or a cluster of some version of Shoal. */
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, extname, join, resolve } from 'node:path'
 import Dockerode from 'dockerode'
 import { sha256Hex } from '../../../src/system/sha256.ts'
@@ -62,7 +62,7 @@ export abstract class Platform implements AsyncDisposable {
     await this.#once(name, async () => {
       const imported = await this.#once(JSON.stringify(changes), async () => this.#import(changes))
       const [repo = '', tag = 'latest'] = name.split(':')
-      await Promise.all(this.engines.map(async engine => engine.getImage(imported).tag({ repo, tag })))
+      await Promise.all(this.engines.map(async (engine): Promise<unknown> => engine.getImage(imported).tag({ repo, tag })))
       return name
     })
   }
@@ -151,8 +151,8 @@ export abstract class Platform implements AsyncDisposable {
     const users = names.map((name, at) => `${name}:x:${idOf(at)}:${idOf(at)}::/root:/bin/sh\n`)
     writeFileSync(join(files, 'etc/passwd'), users.join(''))
     writeFileSync(join(files, 'etc/group'), names.map((name, at) => `${name}:x:${idOf(at)}:\n`).join(''))
-    const script =
-      'bash deploy/examples/image.sh "$0.tar" && tar -C "$0" --skip-old-files -xf "$0.tar" && tar -C "$0" -cf "$0.tar" .'
+    const busybox = 'bash deploy/examples/image.sh "$0.tar" && tar -C "$0" --skip-old-files -xf "$0.tar"'
+    const script = `${busybox} && tar -C "$0" -cf "$0.tar" .`
     const { status, stderr } = await run('sh', ['-c', script, files])
     if (status !== 0) throw new Error(stderr)
   }
@@ -234,8 +234,11 @@ export class ShoalHosts extends Platform {
   }
 
   async up(project: Project): Promise<Output> {
-    const command = project.model['x-life']?.command ?? 'up'
-    return this.runFor(project, [this.#program, ...command.split(' '), '--yes', '--quiet'])
+    const { command = 'up', client } = project.model['x-life'] ?? {}
+    const host = readFileSync(join(this.lab.folder, 'h1/host.pid'), 'utf8').trim()
+    const isOnHost = client === 'host' && this.hosts.length === 1
+    const entering = isOnHost ? ['nsenter', '--target', host, '--mount', '--uts', '--net', '--wd=.'] : []
+    return this.runFor(project, [...entering, this.#program, ...command.split(' '), '--yes', '--quiet'])
   }
 
   async down(project: Project): Promise<Output> {

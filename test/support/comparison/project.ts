@@ -84,6 +84,8 @@ export interface Model {
     readonly steps?: readonly Step[]
     /** Shoal's command that deploys, such as `compose up`. */
     readonly command?: string
+    /** `host`: on a single host, Shoal's client runs there, and so writable folders stay bind mounts. */
+    readonly client?: 'host'
     /** For a project that a single node cannot run. */
     readonly hosts?: number
     /** Becomes the `.gitignore`, which would keep these files out of our own repository. */
@@ -104,7 +106,8 @@ export interface Project {
   readonly steps: readonly Step[]
 }
 
-export const IMAGE_CHECK = 'HEALTHCHECK --interval=5s --retries=2 --start-period=30s CMD /.stand-in/check'
+export const IMAGE_CHECK =
+  'HEALTHCHECK --interval=15s --retries=2 --start-period=30s --start-interval=2s CMD /.stand-in/check'
 const FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml']
 const FIRST_PORTS = 1000
 const PORTS_COUNT = 2000

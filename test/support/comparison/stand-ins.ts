@@ -2,7 +2,7 @@
  * Replaces a project's programs by stand-in/run, through a second Compose file. The project's own files stay as they
  * are, so each platform reads them itself.
  */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { basename, join } from 'node:path'
 import { sha256Hex } from '../../../src/system/sha256.ts'
@@ -15,6 +15,12 @@ export const PROGRAMS = '/.stand-in'
 /** Each host has a folder of its own here, which takes the place of the paths that projects mount. */
 export const HOST_PATHS = '/mnt'
 export const BASE_IMAGE = 'stand-in'
+/** The names of ulimits in /proc/PID/limits. */
+export const LIMITS: Readonly<Record<string, string>> = {
+  nofile: 'open files',
+  nproc: 'processes',
+  memlock: 'locked memory',
+}
 const FIRST_PORT = 7000
 const LISTENERS_MAX = 8
 /** Paths that every host has, and that a stand-in never writes. */
@@ -135,14 +141,15 @@ export function listenersOf({ ports = [], expose = [] }: Service): readonly numb
   return [...new Set([...published, ...exposed])].slice(0, LISTENERS_MAX)
 }
 
-/** Replaces what this machine cannot give: devices, log servers, more processors, and the programs of hooks. */
+/** Replaces what this machine cannot give: devices, log servers, processors, high limits, and hooks' programs. */
 function withinMachine(service: Service): object {
-  const { devices, logging, cpus, deploy } = service
+  const { devices, logging, cpus, deploy, ulimits } = service
   const limits = deploy?.resources?.limits
   const fitted = (count: unknown): number => Math.min(Number(count), availableParallelism())
   const hooks = ['post_start', 'pre_stop'].filter(key => key in service).map(key => [key, [{ command: '/bin/true' }]])
   return {
     ...(Object.fromEntries(hooks) as object),
+    ...(ulimits && { ulimits: Object.fromEntries(Object.entries(ulimits).filter(isGrantable)) }),
     ...(devices && { devices: devices.filter(({ source }) => existsSync(source)) }),
     ...(!['json-file', 'local'].includes(logging?.driver ?? 'local') && { logging: { driver: 'json-file' } }),
     ...(Number(cpus) > fitted(cpus) && { cpus: fitted(cpus) }),
@@ -150,6 +157,13 @@ function withinMachine(service: Service): object {
       deploy: { ...deploy, resources: { ...deploy?.resources, limits: { ...limits, cpus: fitted(limits?.['cpus']) } } },
     }),
   }
+}
+
+/** Within a container of its own, even root cannot raise a hard limit. */
+function isGrantable([name, limit]: readonly [string, unknown]): boolean {
+  const own = new RegExp(`^Max ${LIMITS[name]} +\\S+ +(\\d+)`, 'm').exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
+  const wanted = Number(typeof limit === 'object' ? (limit as { readonly hard?: number }).hard : limit)
+  return own === undefined || (wanted >= 0 && wanted <= Number(own))
 }
 
 function buildOf(project: Project, name: string, root: string, { code }: Edition): object {
