@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Service, StoreObject, Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 
@@ -214,4 +215,19 @@ test("a dependency that cannot start is named in the task's status, and an optio
       'always to complete (it is restarted whenever it ends: set its restart condition to on-failure)',
   )
   assert.equal(show(world, 'b'), 'running')
+})
+
+test('under shoal up, a restart does not wait for a dependency that has ended for good', async () => {
+  const labels = { 'shoal.depends-on': 'once', [COMPOSE_SERVICE_LABEL]: 'web' }
+  const world = await TaskWorld.create([
+    nodeDraft('n1'),
+    service('once', { task: { restart: { condition: 'none' } } }),
+    service('web', { annotations: { name: 'web', labels } }),
+    service('plain', {}, 'once'),
+  ])
+  await world.run()
+  for (const name of ['once', 'web', 'plain']) await world.fail(running(world, name))
+  await world.advance(10_000)
+  assert.equal(show(world, 'web'), 'running')
+  assert.match(show(world, 'plain'), /waits for once to start \(it has failed\)/)
 })

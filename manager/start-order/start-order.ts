@@ -1,6 +1,7 @@
 import type { Service, Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { WAIT_VERBS } from '../../src/api/swarm/status-messages.ts'
 import {
   isAtLeast,
@@ -219,10 +220,19 @@ function findAwaited(
   const directDependencies = findDependencies(options.view, service)
   const missing = (all: readonly FoundDependency[]): readonly string[] =>
     all.flatMap(dependency => whatIsMissing(service, dependency, options) ?? [])
-  const direct = missing(directDependencies.filter(({ condition }) => condition !== 'completed' || !options.isRestart))
+  const direct = missing(directDependencies.filter(each => !options.isRestart || delaysRestart(service, each, options)))
   const awaited =
     direct.length > 0 || options.isRestart ? direct : missing(transitiveJobs(options.view, directDependencies))
   return awaited.length === 0 ? undefined : [...new Set(awaited)].join(' and ')
+}
+
+/**
+ * Whether a version that has run waits for the dependency again. Under `shoal up`, one that has ended for good is not
+ * awaited: a reboot ends a service with `restart: "no"`, and Compose starts its dependents all the same.
+ */
+function delaysRestart(service: Service, { condition, target }: FoundDependency, { view }: DependencyContext): boolean {
+  const hasEnded = target !== undefined && hasGivenUp(target, view) && isOver(view, target)
+  return condition !== 'completed' && !(hasEnded && isComposeService(service.spec?.annotations))
 }
 
 /**

@@ -165,7 +165,7 @@ export const FEATURES: ReadonlyMap<string, Feature> = new Map<string, Feature>([
   key('stdin_open', true),
   key('read_only', true),
   key('privileged', true),
-  key('tmpfs', ['/tmp'], ['/run', '/var/cache:mode=770,uid=1000']),
+  key('tmpfs', ['/tmp'], ['/run', '/var/cache:size=1m']),
   key('cap_add', ['NET_ADMIN'], ['SYS_NICE', 'MKNOD']),
   key('cap_drop', ['ALL'], ['NET_RAW']),
   key('security_opt', ['no-new-privileges:true'], ['seccomp:unconfined']),

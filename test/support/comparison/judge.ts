@@ -63,6 +63,8 @@ export function stepsBack(ours: Moment, released: Moment, underCompose: Moment):
   const spread = ours.steps.length > 0 ? [] : Object.keys(ours.facts).map(name => ({ name, subject: '@nodes' }))
   return [...pairsOf(ours.facts, released.facts), ...spread].flatMap(({ name, subject }) => {
     const [actual, expected, theirs] = [ours, released, underCompose].map(({ facts }) => facts[name]?.[subject])
+    // Which node a service with `host-gateway` gets is chance.
+    if (expected === 'server') return []
     const isWorse = subject === '@nodes' ? Number(actual) < Number(expected) : expected === theirs && actual !== theirs
     return isWorse ? { moment: ours, name, subject, actual, expected, against: 'the last release' } : []
   })

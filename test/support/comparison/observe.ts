@@ -9,7 +9,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import Dockerode from 'dockerode'
 import { run } from '../lab.ts'
 import { SERVER_PORT, type Platform } from './platform.ts'
-import { canCall, habitsOf, networksOf, replicasOf, serversOf, type Model, type Project } from './project.ts'
+import {
+  canCall,
+  habitsOf,
+  networksOf,
+  replicasOf,
+  serversOf,
+  type Model,
+  type Project,
+  type Service,
+} from './project.ts'
 import {
   BASE_IMAGE,
   kindOf,
@@ -169,7 +178,9 @@ function questionsOf(project: Project, name: string, moment: number): readonly s
     'mount:/',
     'size:/dev/shm',
     ...mounts,
-    ...(service.tmpfs ?? []).map(path => `mount:${path.replace(/:.*/, '')}`),
+    ...(service.tmpfs ?? []).map(
+      path => `${hasPlainMode(service, path) ? 'mount' : 'size'}:${path.replace(/:.*/, '')}`,
+    ),
     ...(service.secrets ?? []).map(
       ({ source, target = source }) => `read:${join(target.startsWith('/') ? '' : '/run/secrets', target)}`,
     ),
@@ -182,6 +193,14 @@ function questionsOf(project: Project, name: string, moment: number): readonly s
     ),
     ...namesFor(project, name),
   ]
+}
+
+/**
+ * Whether a tmpfs hides a folder of the image in a container of root. The mode of another changes at runc's restart,
+ * or keeps the container's user from writing to it.
+ */
+function hasPlainMode({ user = 'root' }: Service, tmpfs: string): boolean {
+  return /^(root|0)\b/.test(user) && /^\/(run|tmp|var\/cache)(:size=\w+)?$/.test(tmpfs)
 }
 
 /** Every name of every server, also of those that the caller should not reach. */

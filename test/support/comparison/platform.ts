@@ -62,7 +62,9 @@ export abstract class Platform implements AsyncDisposable {
     await this.#once(name, async () => {
       const imported = await this.#once(JSON.stringify(changes), async () => this.#import(changes))
       const [repo = '', tag = 'latest'] = name.split(':')
-      await Promise.all(this.engines.map(async (engine): Promise<unknown> => engine.getImage(imported).tag({ repo, tag })))
+      await Promise.all(
+        this.engines.map(async (engine): Promise<unknown> => engine.getImage(imported).tag({ repo, tag })),
+      )
       return name
     })
   }
@@ -147,7 +149,7 @@ export abstract class Platform implements AsyncDisposable {
     const idOf = (at: number): number => (at === 0 ? 0 : 900 + at)
     const files = join(this.lab.folder, 'stand-in')
     cpSync(resolve('test/support/comparison/stand-in'), join(files, PROGRAMS), { recursive: true })
-    for (const folder of ['etc', 'run', 'var/run']) mkdirSync(join(files, folder), { recursive: true })
+    for (const folder of ['etc', 'run', 'var/run', 'var/cache']) mkdirSync(join(files, folder), { recursive: true })
     const users = names.map((name, at) => `${name}:x:${idOf(at)}:${idOf(at)}::/root:/bin/sh\n`)
     writeFileSync(join(files, 'etc/passwd'), users.join(''))
     writeFileSync(join(files, 'etc/group'), names.map((name, at) => `${name}:x:${idOf(at)}:\n`).join(''))
