@@ -8,6 +8,7 @@
 # "compose" the lives of Compose projects beside Compose.
 # A leading --no-sha hides the SHA instructions of an x86 processor from Shoal and from its peer.
 set -euo pipefail
+unset LAB_DIR
 cd "$(dirname "$0")/../.."
 if [ "${1:-}" = --no-sha ]; then
   shift

@@ -2,10 +2,11 @@
  * `npm run bench -- compose [OPTIONS] FOLDER…`: compares projects' lives under Compose and under Shoal. A folder is a
  * project, or has projects as its subfolders. docs/architecture/testing.md describes the options.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { messageOf } from '../../src/base/errors.ts'
 import { releasedBuild, RELEASES } from '../hosts/upgrade/released-build.ts'
 import { compare, type Result } from '../support/comparison/compare.ts'
 import { countFeatures } from '../support/comparison/count.ts'
@@ -15,9 +16,18 @@ import { reportOf, verdictOf, VERDICTS } from '../support/comparison/report.ts'
 import { shrink, textOf } from '../support/comparison/shrink.ts'
 import { unpackCurrentDocker } from '../support/current-docker.ts'
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
+const USAGE = `Usage: npm run bench -- compose [--hosts 1,3] [--steps STEP,…] [--seeds 1-10] [--shrink] [--count]
+                                [--commit COMMIT] [--release COMMIT|none] [FOLDER…]
+Steps: ${WHOLE_LIFE.join(', ')}`
+const say = (text: string): boolean => process.stdout.write(`${text}\n`)
+
+function refuse(problem: unknown): never {
+  process.stderr.write(`${messageOf(problem)}\n${USAGE}\n`)
+  process.exit(2)
+}
+
+function readArguments() {
+  const options = {
     hosts: { type: 'string', default: '1,3' },
     steps: { type: 'string' },
     seeds: { type: 'string' },
@@ -26,18 +36,27 @@ const { values, positionals } = parseArgs({
     shrink: { type: 'boolean', default: false },
     count: { type: 'boolean', default: false },
     lab: { type: 'string', default: 'shoalcompose' },
-  },
-})
-const steps = values.steps?.match(/[^,]+/g)?.map(name => {
-  const step = WHOLE_LIFE.find(each => each === name)
-  if (step === undefined) throw new Error(`there is no step ${name}; choose of ${WHOLE_LIFE.join(', ')}`)
-  return step
-})
-const say = (text: string): boolean => process.stdout.write(`${text}\n`)
+  } as const
+  try {
+    return parseArgs({ allowPositionals: true, options })
+  } catch (error) {
+    return refuse(process.argv.includes('--help') ? 'Compares Compose projects under Compose and Shoal.' : error)
+  }
+}
+
+const { values, positionals } = readArguments()
+const steps = values.steps
+  ?.match(/[^,]+/g)
+  ?.map(name => WHOLE_LIFE.find(each => each === name) ?? refuse(`there is no step ${name}`))
+if (!/^[1-9](,[1-9])*$/.test(values.hosts)) refuse('--hosts takes numbers from 1 to 9')
+if (!/^\d+(-\d+)?$/.test(values.seeds ?? '1')) refuse('--seeds takes a number or a range')
+const folders = positionals.flatMap(foldersIn)
 
 function foldersIn(given: string): readonly string[] {
   // npm runs its scripts in the repository's root.
   const folder = resolve(process.env['INIT_CWD'] ?? '.', given)
+  if (!existsSync(folder)) refuse(`there is no folder ${folder}`)
+  if (statSync(folder).isFile()) refuse(`${folder} is a file: name its folder`)
   const entries = readdirSync(folder, { withFileTypes: true })
   const isProject = existsSync(join(folder, 'FOLDER')) || entries.some(({ name }) => /compose\.ya?ml$/.test(name))
   return isProject ? [folder] : entries.filter(entry => entry.isDirectory()).map(({ name }) => join(folder, name))
@@ -54,7 +73,7 @@ function generated(scratch: string): readonly string[] {
 
 async function load(scratch: string): Promise<readonly Project[]> {
   const projects: Project[] = []
-  for (const folder of [...positionals.flatMap(foldersIn), ...generated(scratch)]) {
+  for (const folder of [...folders, ...generated(scratch)]) {
     const name = basename(folder)
       .toLowerCase()
       .replace(/[^a-z0-9]+/g, '-')
@@ -73,6 +92,7 @@ async function play(projects: readonly Project[], scratch: string): Promise<read
     release: values.release === 'none' ? undefined : values.release,
     hosts: values.hosts.split(',').map(Number),
   }
+  say(`Projects: ${projects.length}. A round of up to 15 takes minutes; NODE_DEBUG=lives shows its steps.`)
   const results: Result[] = []
   for await (const result of compare(projects, setting)) {
     results.push(result)
@@ -97,6 +117,9 @@ try {
   const projects = await load(scratch)
   if (values.count) writeFileSync(COUNTS_FILE, countFeatures(projects))
   else if ((await play(projects, scratch)).some(({ differences }) => differences.length > 0)) process.exitCode = 1
+} catch (error) {
+  process.stderr.write(`${messageOf(error)}\n`)
+  process.exitCode = 2
 } finally {
   rmSync(scratch, { recursive: true, force: true })
 }

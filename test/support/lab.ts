@@ -9,6 +9,9 @@ export interface Output {
   readonly stderr: string
 }
 
+// A LAB_DIR of the shell is the folder of somebody's own lab, which each lab of a test would take and delete.
+delete process.env['LAB_DIR']
+
 const COMMAND_TIMEOUT_MS = 90_000
 export const CURL = ['curl', '-sS', '--fail', '--connect-timeout', '3', '--max-time', '10']
 

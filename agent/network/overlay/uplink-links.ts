@@ -33,7 +33,7 @@ export function addressOf({ address, address6 = '' }: EndpointRecord, family: Fa
   return family === 4 ? address : address6
 }
 
-function gatewayOf({ gateway, gateway6 = '' }: EndpointRecord, family: Family): string {
+export function gatewayOf({ gateway, gateway6 = '' }: EndpointRecord, family: Family): string {
   return family === 4 ? gateway : gateway6
 }
 
@@ -81,7 +81,8 @@ export function lastingEntries(verb: 'add' | 'delete', inner: EndpointRecord): r
   })
 }
 
-function familiesOf(inner: EndpointRecord): readonly Family[] {
+/** The address families for which the endpoint leads out. */
+export function familiesOf(inner: EndpointRecord): readonly Family[] {
   return FAMILIES.filter(family => gatewayOf(inner, family) !== '')
 }
 

@@ -2,10 +2,10 @@
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import { familyOf } from '../../../src/base/ip-address.ts'
 import type { SubnetSettings } from '../addresses/network-pools.ts'
-import type { BridgeSettings, PublishedPort } from '../network-records.ts'
+import type { BridgeSettings, EndpointRecord, PublishedPort } from '../network-records.ts'
 import { SANDBOX_BRIDGE } from './load-balancing-rules.ts'
-import { viewsOf } from './overlay-family.ts'
-import { addressOf, gatewayMac, UPLINK_PREFIX, type Uplink } from './uplink-links.ts'
+import { subnetOf, viewsOf } from './overlay-family.ts'
+import { addressOf, familiesOf, gatewayMac, gatewayOf, UPLINK_PREFIX, type Uplink } from './uplink-links.ts'
 
 /** Mark of packets that a container of this host has sent to its gateway. Isolation's marks are all lower. */
 const LOCAL_MARK = 0xd3490001
@@ -38,6 +38,24 @@ export function uplinkRules(table: OverlayTable, bridge: BridgeSettings, uplinks
       )
     })
     .join('')
+}
+
+/**
+ * Tables for a container that may change its interfaces, which restore what a bridge gives. Other addresses of the
+ * subnet leave as the container's own, for which the uplink is selected. ARP gives the gateway's MAC, since the
+ * neighbour entry goes when the interface is taken down. Each is a transaction, because a kernel may lack the last.
+ */
+export function routerRules(table: OverlayTable, inner: EndpointRecord): readonly string[] {
+  const replaced = (name: string, hook: string, rule: string): string =>
+    `table ${name}\ndelete table ${name}\ntable ${name} {\n  chain all {\n    type ${hook}\n    ${rule}\n  }\n}\n`
+  const sources = familiesOf(inner).map(family => {
+    const [ip, own] = [family === 4 ? 'ip' : 'ip6', addressOf(inner, family)]
+    const others = `${ip} saddr ${subnetOf(table, family)} ${ip} saddr != ${own}`
+    const rule = `rt ${ip} nexthop ${gatewayOf(inner, family)} ${others} snat to ${own}`
+    return replaced(`${ip} shoal_uplinks`, 'nat hook postrouting priority srcnat + 10', rule)
+  })
+  const arp = `arp saddr ip ${inner.gateway} arp saddr ether set ${gatewayMac(table)}`
+  return [...sources, ...(inner.gateway ? [replaced('arp shoal_uplinks', 'filter hook input priority 0', arp)] : [])]
 }
 
 /**

@@ -9,7 +9,7 @@ import { addressesIn } from '../dns/all-addresses.ts'
 import type { OverlayNetwork } from './overlay-network.ts'
 import type { Overlays } from './overlays.ts'
 import { boundEntries, lastingEntries } from './uplink-links.ts'
-import { uplinkRules, type PublishingUplink } from './uplink-rules.ts'
+import { routerRules, uplinkRules, type PublishingUplink } from './uplink-rules.ts'
 
 /**
  * An uplink answers ARP only for its own address. The sandbox has no route back to the host, so reverse path filtering,
@@ -69,10 +69,16 @@ export class Uplinks {
 
   /** Opens or repairs the container's way out, if it has an uplink; idempotent. */
   async open(record: SandboxRecord): Promise<void> {
+    const { kernel, logger } = this.#deps
     const found = this.#find(record)
     if (found === undefined) return
-    this.#deps.kernel.links.apply(found.network.sandboxPath, operationsOf(found))
+    kernel.links.apply(found.network.sandboxPath, operationsOf(found))
     await this.guard(found.network)
+    if (record.container.composeLinks?.mayRoute !== true) return
+    for (const rules of routerRules(found.network.table, found.inner))
+      await kernel.nft.run(record.netnsPath, rules).catch((err: unknown) => {
+        logger.warn('a container that changes eth0 may lose its way out', { container: record.container.id, err })
+      })
   }
 
   /** Removes what does not go with the container's interfaces. Its record must be gone, or have lost the uplink. */

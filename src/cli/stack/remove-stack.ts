@@ -56,12 +56,16 @@ async function removeOneByOne(context: CliContext, name: string): Promise<boolea
     ...networks.map(({ Id, Name }) => ['network', Id, Name] as const),
   ]
   for (const [kind, id = '', objectName = ''] of all) {
-    print(context, `Removing ${kind} ${objectName}`)
-    await api.delete(`/${kind}s/${id}`).catch((error: unknown) => {
+    let line = `Removing ${kind} ${objectName}`
+    try {
+      await api.delete(`/${kind}s/${id}`)
+    } catch (error) {
       const [container] = captureText(error, 'attachedContainer')
       if (container === undefined) throw error
-      print(context, `Keeping network ${objectName}: ${container} is attached to it`)
-    })
+      line = `Keeping network ${objectName}: ${container} is attached to it`
+    } finally {
+      print(context, line)
+    }
   }
   return all.length > 0
 }

@@ -36,18 +36,23 @@ interface Deployed {
 
 /**
  * Keeps the files writable that an earlier deployment has made so: those that the stack writes through a bind mount,
- * and those whose volume has outlasted its service, as after `compose down`.
+ * and those whose volume has outlasted its use, by `compose down` or a rollback.
  */
 export async function withFormerWrites(deployed: Deployed, folder: string): Promise<StackModel> {
   const { context, stack, model, start, isPreview } = deployed
   const files = isPreview ? [] : copiedFilesOf(model)
   if (files.length === 0) return model
-  const running = new Map(start.services.map(service => [nameInFile(stack, service), service.Spec]))
+  const running = new Map(start.services.map(service => [nameInFile(stack, service), service]))
   const keys = dataVolumeKeys(withWrittenFiles(model, files), { folder, root: folder })
   const wasWritten = async ({ service, source, path }: CopiedFile): Promise<boolean> => {
-    if (writableHostPaths(running.get(service)).includes(source)) return true
-    if (!keys.has(path) || files.some(file => file.source === source && running.has(file.service))) return false
-    const sent = await readSent(context, stack, `${stack}_${keys.get(path)}`).catch((error: unknown) => {
+    if (writableHostPaths(running.get(service)?.Spec).includes(source)) return true
+    const volume = `${stack}_${keys.get(path)}`
+    const users = files.flatMap(file => (file.source === source && running.get(file.service)) || [])
+    const isRolledBack = users.some(({ PreviousSpec }) =>
+      PreviousSpec?.TaskTemplate?.ContainerSpec?.Mounts?.some(({ Source }) => Source === volume),
+    )
+    if (!keys.has(path) || (users.length > 0 && !isRolledBack)) return false
+    const sent = await readSent(context, stack, volume).catch((error: unknown) => {
       if (!hasCode(error, 'api-error')) throw error
     })
     return sent !== undefined

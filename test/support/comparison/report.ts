@@ -14,19 +14,20 @@ export const VERDICTS = [
   'fails under Compose too',
 ] as const
 
-export function verdictOf({ project, moments, differences, known, composeFailure }: Result): (typeof VERDICTS)[number] {
-  if (differences.length > 0) return 'differs'
-  if (composeFailure !== undefined) return 'fails under Compose too'
-  if (known.length > 0) return 'meets a known fault'
-  const hasReadOnly = Object.entries(project.model.services).some(([name, { volumes = [] }]) =>
-    volumes.some(
-      mount =>
-        kindOf(project, mount) === 'shipped' &&
-        mount.read_only !== true &&
-        moments[0]?.facts[name]?.[`access to ${mount.target}`] === 'ro',
-    ),
+export function verdictOf(result: Result): (typeof VERDICTS)[number] {
+  if (result.differences.length > 0) return 'differs'
+  if (result.composeFailure !== undefined) return 'fails under Compose too'
+  if (result.known.length > 0) return 'meets a known fault'
+  return readOnlyMounts(result).length > 0 ? 'the same, but a mount is read-only' : 'the same'
+}
+
+function readOnlyMounts({ project, moments }: Result): readonly string[] {
+  return Object.entries(project.model.services).flatMap(([name, { volumes = [] }]) =>
+    volumes
+      .filter(mount => kindOf(project, mount) === 'shipped' && mount.read_only !== true)
+      .filter(({ target }) => moments[0]?.facts[name]?.[`access to ${target}`] === 'ro')
+      .map(({ target }) => `${target} in ${name}`),
   )
-  return hasReadOnly ? 'the same, but a mount is read-only' : 'the same'
 }
 
 /** The verdict, the first difference of each kind, and what `up` printed at the first of them. */
@@ -39,6 +40,7 @@ export function reportOf(result: Result): string {
   return [
     `${project.name} on ${hosts === 1 ? 'one host' : `${hosts} hosts`}: ${verdictOf(result)}`,
     ...known.map(fault => `  known: ${fault}`),
+    ...readOnlyMounts(result).map(mount => `  read-only: ${mount}`),
     ...(differences.length > 0 ? [`  life: up, ${project.steps.join(', ')}`] : []),
     ...shown.map(line => `  ${line}`),
     ...(differences.length > shown.length ? [`  and ${differences.length - shown.length} more`] : []),

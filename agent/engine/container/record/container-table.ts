@@ -122,7 +122,12 @@ export class ContainerTable {
    * files would copy those of the next task.
    */
   getOwn(ref: string): Container {
-    return this.#findOwn(ref) ?? throwNoSuchContainer(ref)
+    const own = this.#findOwn(ref)
+    if (own !== undefined) return own
+    const task = this.find(ref)?.record.name.replace(/^\//, '')
+    return throwNoSuchContainer(
+      task === undefined ? ref : `${ref}. It is the task ${task}, which the managers would replace: use shoal compose`,
+    )
   }
 
   /** Reserves a name, so that no concurrent create or rename takes it. @throws `name-in-use` (conflict) */

@@ -76,8 +76,10 @@ const FILE_OPERATIONS: readonly FileOperation[] = [
     method: 'PUT',
     path: ARCHIVE_PATH,
     rule: admin('volume copy-in'),
-    run: async ({ engine: { volumeArchives } }, name, request) => {
-      await volumeArchives.write(name, pathParameter(request), request.body)
+    run: async (host, name, request) => {
+      const { keepingMountedFiles } = await import('./folders/keep-mounted-files.ts')
+      const write = (): Promise<void> => host.engine.volumeArchives.write(name, pathParameter(request), request.body)
+      await keepingMountedFiles(host, name, write)
       return empty(200)
     },
   },

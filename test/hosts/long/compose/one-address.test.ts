@@ -192,6 +192,13 @@ await describe('one address', { skip }, () => {
     assert.equal(bytes, '1392')
   })
 
+  test('a container keeps its way out from a second address, and after eth0 was down', async () => {
+    const ping = `ping -c 1 -W 5 ${OUTSIDE} >/dev/null`
+    await inside(1, 'vpn', `nft delete table ip vpn; ip address add 10.71.0.250/24 dev eth0; ${ping} -I 10.71.0.250`)
+    const bounce = 'route=$(ip route | grep ^default); ip link set eth0 down; ip link set eth0 up; ip route add $route'
+    assert.notEqual(await inside(1, 'vpn', `${bounce}; ${ping}; ${call('far:80')}`), '')
+  })
+
   test("ports in host mode see the client's address, and take datagrams of any size", async () => {
     assert.match(await outside(call('10.99.0.1:8080')), seenAs(OUTSIDE))
     assert.match(await outside(call('[fd99::1]:8060')), /^\[fd99:(0000:){6}00fe]$/)

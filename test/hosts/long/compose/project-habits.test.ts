@@ -89,7 +89,7 @@ test("containers join the project's network, and the socket knows Compose's name
   assert.equal(await lab.ok(1, ...join), 'hello')
   assert.match((await lab.docker(3, ...join)).stderr, /not manually attachable on a worker that runs none of its tasks/)
 
-  assert.match((await lab.docker(2, 'stop', 'db')).stderr, /No such container/)
+  assert.match((await lab.docker(2, 'stop', 'db')).stderr, /No such container: db\. It is the task \S+_db\.1\./)
   const own = await lab.ok(2, 'create', '--name', 'db', 'busybox')
   assert.equal(await lab.ok(2, 'inspect', '-f', '{{.Id}}', 'db'), own)
   assert.equal(await lab.ok(2, 'ps', '-aq', '--no-trunc', '-f', 'name=^db$'), own)

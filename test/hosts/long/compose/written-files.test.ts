@@ -73,6 +73,28 @@ describe('on two nodes', { concurrency: 2 }, () => {
     assert.equal(await project.run('compose exec -T web cat .env'), 'A=2')
   })
 
+  test('a file stays writable when the second attempt is rolled back too', async () => {
+    const project = projectOn(lab, 'twice', fileWith('true'))
+    await project.run('up -q')
+    project.save(fileWith(`${APPEND}; exit 1`))
+    assert.match(await project.run('up -q', 1), MADE_WRITABLE)
+    project.save(fileWith('true'))
+    for (const command of ['up -q', 'compose down', 'up -q']) {
+      await project.run(command)
+      if (command === 'up -q') assert.equal(await project.run('compose exec -T web cat .env'), 'A=1\nKEY=made')
+    }
+  })
+
+  test('a container sees what volume cp puts in, and its later writes are kept', async () => {
+    const project = projectOn(lab, 'copied', fileWith('true', { volumes: ['./.env:/app/.env:rw'] }))
+    const volume = /volume (copied_\S+) takes the place/.exec(await project.run('up'))?.[1]
+    project.save('A=2\n', '.env')
+    await project.run(`volume cp .env ${volume}:/`)
+    assert.equal(await project.run('compose exec -T web sh -c "cat .env; echo B=1 >>.env"'), 'A=2')
+    await project.run(`volume cp ${volume}:/.env copy`)
+    assert.equal(readFileSync(join(project.folder, 'copy'), 'utf8'), 'A=2\nB=1\n')
+  })
+
   test('a refused write that stops nothing is named, and changes nothing', async () => {
     const project = projectOn(lab, 'calm', fileWith(`${CHOWN} || true`))
     assert.match(await project.run('up -q'), /web has tried to write \.\/\.env.*"\.\/\.env:\/app\/\.env:rw"/)

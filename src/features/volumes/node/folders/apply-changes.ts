@@ -58,7 +58,10 @@ function needsRemoval({ Before, After }: StagedChange): boolean {
 }
 
 /** Holds the parent folder of a path. `entry` names the path's last part in it, through no link. */
-async function openParent(root: ConfinedRoot, path: string): Promise<AsyncDisposable & { readonly entry: string }> {
+export async function openParent(
+  root: ConfinedRoot,
+  path: string,
+): Promise<AsyncDisposable & { readonly entry: string }> {
   const parent = await openPath(root, parentOf(path))
   const dispose = async (): Promise<void> => parent?.[Symbol.asyncDispose]()
   if (parent?.stat.isDirectory() === true)
@@ -93,7 +96,7 @@ async function moveIn(staged: string, entry: string, access: FileState): Promise
   }
 }
 
-async function setAccess(path: string, { Uid, Gid, Mode }: FileState): Promise<void> {
+export async function setAccess(path: string, { Uid, Gid, Mode }: Omit<FileState, 'Content'>): Promise<void> {
   const file = await open(path, O_NOFOLLOW | O_NONBLOCK)
   try {
     await file.chown(Uid, Gid)
