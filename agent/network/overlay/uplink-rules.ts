@@ -47,7 +47,7 @@ export function uplinkRules(table: OverlayTable, bridge: BridgeSettings, uplinks
  */
 export function routerRules(table: OverlayTable, inner: EndpointRecord): readonly string[] {
   const replaced = (name: string, hook: string, rule: string): string =>
-    `table ${name}\ndelete table ${name}\ntable ${name} {\n  chain all {\n    type ${hook}\n    ${rule}\n  }\n}\n`
+    `table ${name}\ndelete table ${name}\ntable ${name} {\n  chain gateway {\n    type ${hook}\n    ${rule}\n  }\n}\n`
   const sources = familiesOf(inner).map(family => {
     const [ip, own] = [family === 4 ? 'ip' : 'ip6', addressOf(inner, family)]
     const others = `${ip} saddr ${subnetOf(table, family)} ${ip} saddr != ${own}`

@@ -26,6 +26,8 @@ const VALUE_FORMATTERS: Readonly<Record<string, (spec: Spec) => string>> = {
       .map(({ Source = '', Target, ReadOnly }) => [Source.replace(/@.*/, ''), Target, ReadOnly && 'ro'])
       .map(parts => parts.filter(Boolean).join(':'))
       .join(', '),
+  secrets: spec => (spec?.TaskTemplate?.ContainerSpec?.Secrets ?? []).map(({ SecretName }) => SecretName).join(', '),
+  configs: spec => (spec?.TaskTemplate?.ContainerSpec?.Configs ?? []).map(({ ConfigName }) => ConfigName).join(', '),
   restart: spec => {
     const { Condition = 'any', MaxAttempts } = spec?.TaskTemplate?.RestartPolicy ?? {}
     return { any: 'always', none: 'no' }[Condition] ?? `on-failure${MaxAttempts ? `:${MaxAttempts}` : ''}`

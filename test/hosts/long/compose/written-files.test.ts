@@ -40,14 +40,14 @@ describe('on two nodes', { concurrency: 2 }, () => {
 
   const cases = { chown: [CHOWN, 0], append: [APPEND, 0], user: [APPEND, 1000] } as const
   for (const [name, [script, uid]] of Object.entries(cases))
-    test(`an entrypoint changes its file as under Compose: ${name}`, async t => {
+    test(`an entrypoint changes its file as under Compose: ${name}`, async () => {
       const file = fileWith(script, { user: String(uid) })
       const [shoal, compose] = [projectOn(lab, name, file), projectOn(peer, name, file)]
       for (const { folder } of [shoal, compose]) chownSync(join(folder, '.env'), uid, uid)
       compose.program = CURRENT_DOCKER.compose
       await compose.run('up -d')
       const said = await shoal.run('up -q')
-      t.diagnostic(said)
+      assert.match(said, /^ {4}secrets: \w+_env-\w+ -> \(none\)$/m)
       assert.match(said, MADE_WRITABLE)
       const look = 'exec -T web sh -c "stat -c %u:%a .env; cat .env"'
       const expected = await compose.run(look)
