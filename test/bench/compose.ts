@@ -78,8 +78,11 @@ async function load(scratch: string): Promise<readonly Project[]> {
       .toLowerCase()
       .replace(/[^a-z0-9]+/g, '-')
       .replace(/^-/, '')
-    const project = await loadProject(name, folder, join(scratch, String(projects.length)))
-    projects.push({ ...project, steps: values.steps === undefined ? project.steps : (steps ?? []) })
+    const project = await loadProject(name, folder, mkdtempSync(join(scratch, 'p'))).catch((error: unknown) => {
+      say(messageOf(error).trim())
+      process.exitCode = 2
+    })
+    if (project) projects.push({ ...project, steps: values.steps === undefined ? project.steps : (steps ?? []) })
   }
   if (projects.length === 0) throw new Error('name a folder with Compose projects, or --seeds 1-10')
   return projects

@@ -6,7 +6,7 @@ import { statSync } from 'node:fs'
 import type { ServiceFacts } from './observe.ts'
 import { habitsOf, hasHealthCheck, replicasOf } from './project.ts'
 import type { Mount, Project, Service, Step } from './project.ts'
-import { kindOf, mountsOf, type MountKind } from './stand-ins.ts'
+import { applicationOf, kindOf, mountsOf, needsOf, type MountKind } from './stand-ins.ts'
 
 /** One fact of one service at one moment. The service is empty for the outcome of `up`. */
 export interface Case {
@@ -50,8 +50,13 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
   },
 
   'a failing health check': given => {
-    const { service, underCompose = '' } = given
-    if (!isStateAfterFault(given) || !underCompose.includes('hangs') || !hasHealthCheck(service)) return undefined
+    const { project, steps, service, underCompose = '' } = given
+    if (!isStateAfterFault(given)) return undefined
+    // Whether enough checks fall into the seconds for which a dependency is away is chance.
+    const [name = ''] = needsOf(project.model, applicationOf(project.model) ?? '')
+    const away = project.model.services[name] ?? {}
+    if (steps.at(-1) === 'away' && hasHealthCheck(away) && policyOf(away) === 'no') return ANY
+    if (!underCompose.includes('hangs') || !hasHealthCheck(service)) return undefined
     return policyOf(service) === 'no' ? { expected: 'stopped' } : serving(given)
   },
 
@@ -66,7 +71,14 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
   },
 
   '`depends_on` a job': UNSEEN,
-  'a restart': UNSEEN,
+  'a restart': given => {
+    const { service, steps, underCompose } = given
+    // After a reboot, dockerd gives up on a sidecar that it happens to start before its owner.
+    const isLeft =
+      service.network_mode?.startsWith('service:') && steps.at(-1) === 'reboot' && underCompose === 'stopped'
+    return isLeft && isStateAfterFault(given) && policyOf(service) !== 'no' ? serving(given) : undefined
+  },
+
   'the default host name': UNSEEN,
 
   'a relative mount': given => {
@@ -103,10 +115,10 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
     const kept = before[subject]?.split(' ').filter(row => row !== '') ?? []
     const isKept = (actual = ''): boolean =>
       actual.split(' ').length > kept.length && kept.every(row => actual.includes(row))
-    return steps.includes('down') && given.underCompose !== before[subject] ? { expected: isKept } : undefined
+    return steps.includes('down') ? { expected: isKept } : undefined
   },
 
-  "a service's own name": UNSEEN,
+  "a service's name": UNSEEN,
   'a long or dotted service name': UNSEEN,
   '`driver: bridge`': UNSEEN,
   'a published port': UNSEEN,

@@ -115,13 +115,19 @@ function serviceOf(planned: Planned, all: readonly Planned[], draft: Draft): Key
   const isBuilt = features.includes('build')
   if (isBuilt && dice.chance(0.3)) image.push(IMAGE_CHECK)
   return {
-    ...(isBuilt ? { build: '.' } : { image: dice.pick(IMAGES) }),
+    ...(isBuilt ? { build: '.' } : { image: imageFor(keys, dice) }),
     ...keys,
     ...(isSidecar && { network_mode: `service:${owner.name}` }),
     ...(features.includes('links') && owner && { links: [`${owner.name}:linked`] }),
     ...(Object.keys(dependencies).length > 0 && { depends_on: dependencies }),
     'x-stand-in': { habits: habitsOf(planned, keys, dice), ...(image.length > 0 && { image }) },
   }
+}
+
+/** Two databases on one volume would corrupt it, which Shoal refuses. */
+function imageFor(keys: Keys, dice: Dice): string {
+  const image = dice.pick(IMAGES)
+  return JSON.stringify(keys).includes('"shared:') && /^(postgres|redis)/.test(image) ? 'nginx' : image
 }
 
 function isSingle({ features }: Planned): boolean {

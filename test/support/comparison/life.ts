@@ -7,7 +7,16 @@ import type { Output } from '../lab.ts'
 import { differencesAt, keyOf, type Difference, type Moment } from './judge.ts'
 import { Observer, type Facts, type ServiceFacts } from './observe.ts'
 import type { Platform } from './platform.ts'
-import { canCall, dependentsOf, hasHealthCheck, pathIn, serversOf, type Project, type Step } from './project.ts'
+import {
+  canCall,
+  dependentsOf,
+  habitsOf,
+  hasHealthCheck,
+  pathIn,
+  serversOf,
+  type Project,
+  type Step,
+} from './project.ts'
 import { applicationOf, imageOf, kindOf, needsOf, saveStandIns, type Edition } from './stand-ins.ts'
 
 const POLL_MS = 1000
@@ -17,6 +26,7 @@ const SETTLE_MS = { disturbed: 180_000, settled: 60_000 }
 /** Names and ports follow a container's start by a moment. */
 const LOOKS_MAX = 4
 const AWAY_MS = 4000
+const AWAY_MS_MAX = 20_000
 const debug = debuglog('lives')
 
 export class Life {
@@ -81,7 +91,7 @@ export class Life {
       case 'away':
         await this.#observer.tell(needsOf(model, application).slice(0, 1), 'hang')
         await this.#observer.tell([application], 'crash')
-        await sleep(AWAY_MS)
+        await this.#stayAway(application)
         await this.#observer.tell(needsOf(model, application).slice(0, 1), 'resume')
         return this.#recover()
       case 'reboot':
@@ -114,6 +124,16 @@ export class Life {
       await this.#up({ broken: Object.keys(model.services).find(isAwaited) ?? application }),
     )
     if (!this.hasEnded) await this.#deploy({ broken: undefined })
+  }
+
+  /** An application that hangs without its dependency gets the time to restart, and to do so. */
+  async #stayAway(application: string): Promise<void> {
+    const mayHang = habitsOf(this.project.model, application).includes('hangs-alone')
+    const hangs = async (): Promise<boolean> =>
+      (await this.#observer.glance())[application]?.['state']?.includes('hangs') === true
+    await sleep(AWAY_MS)
+    for (let waited = AWAY_MS; mayHang && waited < AWAY_MS_MAX && !(await hangs()); waited += POLL_MS)
+      await sleep(POLL_MS)
   }
 
   /** Records what heals by itself, and then does what a user would. */

@@ -48,6 +48,8 @@ interface Found {
   readonly folder: string
 }
 
+/** Differs between platforms, and gets into a project through `$DOCKER_HOST` or `$HOME`. */
+const LAB_PATH = /\/var\/lib\/\w+-lab(\/h1\/\w+\.sock)?/g
 const ORDER_MS = 3000
 const ORDER_POLL_MS = 100
 const CGROUP_FILES: Readonly<Record<string, string>> = {
@@ -221,7 +223,7 @@ function namesFor({ model, name: project }: Project, caller: string): readonly s
     const port = portOf(model, server)
     return [
       `${kind}:${server}:${port}`,
-      ...aliases.filter(alias => alias !== server).map(alias => `name:${alias}:${port}`),
+      ...aliases.filter(alias => alias !== server && !gateways.includes(alias)).map(alias => `name:${alias}:${port}`),
     ]
   })
   return [...new Set([...names, ...gateways.map(gateway => `name:${gateway}:${SERVER_PORT}`)])]
@@ -298,7 +300,8 @@ async function textOf(engine: Dockerode, frames: NodeJS.ReadableStream): Promise
 }
 
 function parseFacts(output: string): ServiceFacts {
-  const pairs = output.split('\n').flatMap(line => /^([^\t]+)\t(.*)/s.exec(line)?.slice(1, 3).join('\0') ?? [])
+  const lines = output.replace(LAB_PATH, 'LAB').split('\n')
+  const pairs = lines.flatMap(line => /^([^\t]+)\t(.*)/s.exec(line)?.slice(1, 3).join('\0') ?? [])
   return Object.fromEntries(pairs.map(pair => pair.split('\0') as [string, string]))
 }
 

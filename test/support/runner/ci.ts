@@ -16,7 +16,7 @@ export const LONG_TESTS_END_SECONDS = 62 * 60
 export const SEED_RANGE = ['--from', '101', '--seeds', '400'] as const
 
 /** npm run suite -- full and the seeds, on the CI machine. */
-const BEFORE_LONG_TESTS_SECONDS = (17 + 5) * 60
+const BEFORE_LONG_TESTS_SECONDS = (13 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
 const ROTATION_END_SECONDS = 45 * 60
 
