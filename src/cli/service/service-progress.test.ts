@@ -30,6 +30,15 @@ test('the third failure since the change ends the wait with its reason', () => {
   assert.equal(progressOf(SERVICE, tasks, { ended: new Set(['1']) }).failure, undefined)
 })
 
+test('failures from before the watch do not fail a start that is under way', () => {
+  const failed = ['1', '2', '3'].map(id => task(id, 'failed'))
+  const reasonWith = (...later: readonly Task[]): string | undefined =>
+    progressOf(SERVICE, [...failed, ...later], { ...NEW, past: new Set(['1', '2', '3']) }).failure?.reason
+  assert.equal(reasonWith(task('4', 'starting')), undefined)
+  assert.match(reasonWith(task('4', 'failed'), task('5', 'starting')) ?? '', /4 times/)
+  assert.match(reasonWith(task('4', 'ready', { DesiredState: 'ready' })) ?? '', /3 times/)
+})
+
 test('an unreplaced failed task, and a task without a suitable node, count as failures after a while', () => {
   const failed = progressOf(SERVICE, [task('1', 'rejected', {}, 'No such image: x')], NEW).failure
   assert.match(`${failed?.afterMs} ${failed?.reason}`, /^3000 task shop_web\.1 was rejected: No such image: x;/)

@@ -61,6 +61,8 @@ export interface ServiceFailure {
 export interface StateBeforeChange {
   /** Ids of tasks that had ended. */
   readonly ended: ReadonlySet<string>
+  /** Ids of tasks that had ended when the watch began. For an unchanged service, that may have been weeks ago. */
+  readonly past?: ReadonlySet<string>
   readonly updateStatus?: Service['UpdateStatus']
   /** Other services wait for this service to complete, so a running task does not count as done. */
   readonly isAwaited?: boolean
@@ -105,7 +107,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: St
   }
   const isSettled = !isDone && !isUpdating && !isPaused && done + abandoned.length >= wanted
   const failure =
-    failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus }) ??
+    failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus, past: earlier.past }) ??
     (isSettled ? abandonedFailure(service, abandoned) : undefined)
   return failure === undefined ? common : { ...common, failure }
 }
@@ -117,10 +119,11 @@ interface FailureInputs {
   /** Whether the update was paused on request, as opposed to by a failure. */
   readonly isPaused: boolean
   readonly before: Service['UpdateStatus']
+  readonly past: StateBeforeChange['past']
 }
 
 function failureOf(service: Service, situation: FailureInputs): ServiceFailure | undefined {
-  const { live, failed, isDone, isPaused, before } = situation
+  const { live, failed, isDone, isPaused, before, past } = situation
   const last = lastUpdatedTask(failed)
   const lastText = last === undefined ? '' : describeTaskEnd(service, last, failed.length)
   const taskRef = last?.ID === undefined ? {} : { taskId: last.ID }
@@ -145,7 +148,12 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
     if (live.length === 0 && last.DesiredState !== 'ready')
       return { reason: `${lastText}; it is not restarted`, afterMs: REPLACEMENT_GRACE_MS, isFinal: true, ...taskRef }
     const reason = `${lastText}${remedyOf(last)}`
-    if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...taskRef }
+    // Past failures do not decide a start that is under way, as after a reboot.
+    const isUndecided =
+      past?.has(last.ID ?? '') === true &&
+      last.DesiredState !== 'ready' &&
+      live.every(task => task.DesiredState === 'running')
+    if (failed.length >= FAILURES_MAX && !isUndecided) return { reason, afterMs: 0, isFinal: false, ...taskRef }
   }
   // `Initializing` is false for a replica of `shoal up` that does not serve, and is idle past its deadline.
   const unhealthy = live.find(({ Status }) => Status?.Initializing === false)
@@ -327,13 +335,14 @@ function hasEnded(task: Task): boolean {
   return ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned'].includes(stateOf(task))
 }
 
+export function endedIds(tasks: readonly Task[]): ReadonlySet<string> {
+  return new Set(tasks.filter(hasEnded).map(({ ID = '' }) => ID))
+}
+
 /** IDs of tasks that ended before the last change of their service. */
 export function endedBefore(services: readonly Service[], tasks: readonly Task[]): ReadonlySet<string> {
   const changedAt = new Map(services.map(({ ID, UpdatedAt }) => [ID, Date.parse(UpdatedAt ?? '')]))
-  const ended = tasks.filter(
-    task => hasEnded(task) && Date.parse(timeOf(task)) < (changedAt.get(task.ServiceID) ?? Infinity),
-  )
-  return new Set(ended.map(({ ID = '' }) => ID))
+  return endedIds(tasks.filter(task => Date.parse(timeOf(task)) < (changedAt.get(task.ServiceID) ?? Infinity)))
 }
 
 /** Tasks of a long-running service fail whenever they exit, even with status 0. */

@@ -16,6 +16,7 @@ import { LiveLines } from '../output/live-lines.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
 import {
   endedBefore,
+  endedIds,
   hasFailed,
   heldStatus,
   heldText,
@@ -23,6 +24,7 @@ import {
   progressOf,
   unreplacedTaskFailure,
   type ServiceProgress,
+  type StateBeforeChange,
 } from '../service/service-progress.ts'
 import { readOutcome, type RevisionState } from './read-revisions.ts'
 import { stackFilter, stackServices } from './stack-services.ts'
@@ -73,7 +75,7 @@ export async function watchStack(
 ): Promise<WatchResult> {
   const { clock } = context
   const lines = new LiveLines(context, options.quiet)
-  let ended: ReadonlySet<string> | undefined
+  let earlier: StateBeforeChange | undefined
   const failures = new FailureWatch()
   const stall = new StallWatch(clock.monotonicMs())
   let allDoneSinceMs: number | undefined
@@ -91,8 +93,8 @@ export async function watchStack(
         deployment.services.includes(Spec?.Name ?? '') ||
         (deployment.isResumed && Rollout?.State === 'running'),
     )
-    ended ??= endedBefore(services, tasks)
-    const all = progressOfAll(deployment, services, tasks, ended)
+    earlier ??= { ended: endedBefore(services, tasks), past: endedIds(tasks) }
+    const all = progressOfAll(deployment, services, tasks, earlier)
     const nowMs = clock.monotonicMs()
     const withJobs = withFailedJobs(all, allStackServices, tasks)
     if (outcome?.State === 'failed') throw await storedFailure(context, outcome, withJobs, allStackServices, deployment)
@@ -282,7 +284,7 @@ function progressOfAll(
   { services: asked, before }: Deployment,
   services: readonly Service[],
   tasks: readonly Task[],
-  ended: ReadonlySet<string>,
+  earlier: StateBeforeChange,
 ): readonly ServiceProgress[] {
   const names = new Set(services.map(({ Spec }) => Spec?.Name ?? ''))
   const awaited = jobsAmong(services)
@@ -290,7 +292,7 @@ function progressOfAll(
     const updateStatus = before.find(({ ID }) => ID === service.ID)?.UpdateStatus
     const serviceTasks = tasks.filter(task => task.ServiceID === service.ID)
     const progress = progressOf(service, serviceTasks, {
-      ended,
+      ...earlier,
       updateStatus,
       isAwaited: awaited.has(service.Spec?.Name ?? ''),
     })

@@ -34,7 +34,7 @@ type Row = (given: Case) => { readonly expected: Expected } | undefined
 const ANY = { expected: () => true }
 /** For a row whose subject no stand-in can tell, or that the comparison's own measures already allow for. */
 const UNSEEN: Row = () => undefined
-const PLACEHOLDER = /^\/\.(gitkeep|gitignore|keep)=\w+ $/
+const PLACEHOLDER = /^\/(.*\/)?\.(gitkeep|gitignore|keep)=/
 const THROWAWAY_PATH = /\/(node_modules|\.?cache|tmp)(\/|$)|\/(build|dist|target)$/
 
 export const DIFFERENCES: Readonly<Record<string, Row>> = {
@@ -82,13 +82,12 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
   'the default host name': UNSEEN,
 
   'a relative mount': given => {
-    const { name, project, service, subject } = given
+    const { name, project, service, subject, underCompose = '' } = given
+    // A folder with only a placeholder counts as empty, also when it is seen through the mount above it.
+    if (subject.startsWith('files in ') && underCompose.match(/\S+/g)?.every(file => PLACEHOLDER.test(file)))
+      return { expected: actual => actual === '' || actual === underCompose }
     const source = mountOf(given, 'shipped')?.source
-    if (source === undefined) return undefined
-    // A folder with only a placeholder counts as empty.
-    if (subject.startsWith('files in ') && PLACEHOLDER.test(given.underCompose ?? ''))
-      return { expected: actual => actual === '' || actual === given.underCompose }
-    if (!subject.startsWith('access to ')) return undefined
+    if (source === undefined || !subject.startsWith('access to ')) return undefined
     if (habitsOf(project.model, name).includes('writes-configuration')) return undefined
     const isCopy = statSync(source).isFile() || service.deploy?.placement?.max_replicas_per_node !== undefined
     return isCopy ? { expected: actual => actual === 'ro' || actual === given.underCompose } : undefined
