@@ -72,11 +72,12 @@ export const DIFFERENCES: Readonly<Record<string, Row>> = {
 
   '`depends_on` a job': UNSEEN,
   'a restart': given => {
-    const { service, steps, underCompose } = given
+    const { project, service, steps, underCompose } = given
+    const owner = project.model.services[/^service:(.*)/.exec(service.network_mode ?? '')?.[1] ?? '']
     // After a reboot, dockerd gives up on a sidecar that it happens to start before its owner.
-    const isLeft =
-      service.network_mode?.startsWith('service:') && steps.at(-1) === 'reboot' && underCompose === 'stopped'
-    return isLeft && isStateAfterFault(given) && policyOf(service) !== 'no' ? serving(given) : undefined
+    const isLeft = steps.at(-1) === 'reboot' && isStateAfterFault(given) && underCompose === 'stopped'
+    if (owner === undefined || !isLeft || policyOf(service) === 'no') return undefined
+    return policyOf(owner) === 'no' ? ANY : serving(given)
   },
 
   'the default host name': UNSEEN,
