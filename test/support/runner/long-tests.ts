@@ -162,7 +162,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/comparison', {
     covers: `src/compose src/cli/up manager/stack manager/orchestrator manager/start-order agent/network
       test/support/comparison`,
-    tests: 'up-as-compose:240 ordinary-projects:500',
+    tests: 'up-as-compose:240 ordinary-projects:590',
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
