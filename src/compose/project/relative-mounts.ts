@@ -6,7 +6,7 @@ import type { StackModel } from '../model.ts'
 import type { Reporter } from './reporter.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
 import { slug } from './names.ts'
-import { isDataFile, isWritten, kindOf } from './written-mounts.ts'
+import { isDataFile, isMeantAsFolder, isWritten, kindOf } from './written-mounts.ts'
 
 export interface MountRules {
   /** The folder of the first Compose file. */
@@ -99,7 +99,8 @@ export function decideMount(
 export function emptyShipment(mount: MountModel, rules: MountRules, reporter: Reporter): Shipment | undefined {
   const { source = '', target = '', relative, bind } = mount
   if (relative === undefined || rules.usesStackSemantics === true || bind?.create_host_path === false) return undefined
-  if (mount.read_only !== true || FILE_NAME.test(target) || FILE_NAME.test(source)) return undefined
+  const isFile = (FILE_NAME.test(target) || FILE_NAME.test(source)) && !isMeantAsFolder(mount)
+  if (mount.read_only !== true || isFile) return undefined
   const isWrittenBy = (other: WrittenSource): boolean =>
     isWithin(other.source, source) || isWithin(source, other.source)
   if (kindOf(source) !== 'missing' || rules.written.some(isWrittenBy)) return undefined
@@ -132,7 +133,10 @@ function examine(mount: MountModel, rules: MountRules): Shipment | string {
       'is writable, and cannot become a volume for this service. ' +
       `If it only reads it, write "${relative?.path}:${target}:ro"; otherwise use ${namedVolumeAdvice(mount)}`
     )
-  const written = rules.written.find(other => isWithin(other.source, source) || isWithin(source, other.source))
+  const without = relative?.without ?? []
+  const written = rules.written
+    .filter(other => !without.some(folder => isWithin(folder, other.source)))
+    .find(other => isWithin(other.source, source) || isWithin(source, other.source))
   if (written !== undefined)
     return (
       `would be a copy, which lacks what ${written.service} writes to ${written.path}: ` +
@@ -150,7 +154,10 @@ function examine(mount: MountModel, rules: MountRules): Shipment | string {
       `is outside the project (${real} is not in ${rules.root}), so it is not sent. Copy it into the project, ` +
       `name a file under "secrets" or "configs", ${NODE_PATH_HINT}`
     )
-  const tree = listTree(real)
+  const tree = listTree(
+    real,
+    without.map(folder => pathFrom(source, folder).replaceAll(sep, '/')),
+  )
   if (typeof tree === 'string')
     return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH_HINT}`
   if (tree.entries.length === 0)
