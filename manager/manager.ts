@@ -42,6 +42,7 @@ import type { RaftStop } from './raft/raft-stop.ts'
 import { RAFT_MESSAGES } from './raft/peer-stream.ts'
 import { messagesHandler, registerRaftService } from './raft/raft-service.ts'
 import { registerClusterVolumes } from './csi/node-service.ts'
+import { judgeService } from './orchestrator/record-rollout.ts'
 import { registerServices, summonHandler, workOf } from './register-services.ts'
 import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
@@ -359,6 +360,7 @@ export class Manager implements AsyncDisposable {
       clock,
       random,
       post,
+      judge: judgeService,
       confirmRead: signal => raft.confirmRead(signal),
       secrets: { joinToken: rootPem => createJoinToken(rootPem, random), unlockKey: () => createUnlockKey(random) },
       membership: {

@@ -9,12 +9,13 @@ import type {
   ListServiceStatusesResponse,
   RemoveObjectRequest,
   RemoveObjectResponse,
+  ServiceStatus,
   UpdateObjectRequest,
   UpdateObjectResponse,
   WatchMessage,
   WatchRequest,
 } from '../../src/api/generated/control.ts'
-import type { ManagerStatus, StoreObject } from '../../src/api/generated/objects.ts'
+import type { ManagerStatus, Outcome, Service, StoreObject } from '../../src/api/generated/objects.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
@@ -28,7 +29,7 @@ import { keepingProtection } from './keep-protection.ts'
 import { endingRevision } from './revision-outcome.ts'
 import { adjustedSpec } from '../store/admission-hooks.ts'
 import { isBlobKind, type Blob, type BlobKind } from '../store/blob-versions.ts'
-import type { ObjectKind, ObjectStore, ObjectTypes, StoreTx } from '../store/object-store.ts'
+import type { ObjectKind, ObjectStore, ObjectTypes, StoreTx, StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { createConfig, createSecret, removeBlob, updateConfig, updateSecret } from './blob-commands.ts'
@@ -70,6 +71,8 @@ export interface ControlComponents {
   readonly confirmRead: (signal: Cancellation) => Promise<void>
   /** HTTPS client for external certificate authorities. */
   readonly post: SecurePost
+  /** The orchestrator's verdict on a service, for clients that wait for it. */
+  readonly judge?: (view: StoreView, service: Service, nowMs: number) => Outcome | undefined
 }
 
 /**
@@ -89,12 +92,22 @@ export class ControlService {
     return { object: this.#stored(request.kind, request.ref) }
   }
 
-  list({ kind, filters, withStatuses = false }: ListObjectsRequest): Omit<ListObjectsResponse, 'staleMs'> {
-    const view = this.#deps.store.view()
+  list({
+    kind,
+    filters,
+    withStatuses = false,
+    withVerdicts = false,
+  }: ListObjectsRequest): Omit<ListObjectsResponse, 'staleMs'> {
+    const { store, clock, judge } = this.#deps
+    const view = store.view()
     const found = filterObjects(view, kind, filters)
+    const statusOf = ({ id }: { readonly id: string }): ServiceStatus => {
+      const service = withVerdicts ? view.get('service', id) : undefined
+      return { ...serviceStatusOf(view, id), ...(service && { verdict: judge?.(view, service, clock.nowMs()) }) }
+    }
     return {
       objects: found.map(this.#showing(kind)),
-      statuses: withStatuses && kind === 'service' ? found.map(({ id }) => serviceStatusOf(view, id)) : [],
+      statuses: withStatuses && kind === 'service' ? found.map(statusOf) : [],
     }
   }
 

@@ -27,9 +27,10 @@ export function pausedStatus(
       ...status,
       state: isRollback ? 'rollback-paused' : 'paused',
       message: pausedOnRequest(what),
+      wait: { kind: 'user', detail: '' },
       pausedByUser: true,
     }
-  const { pausedByUser, responses, ...rest } = status
+  const { pausedByUser, responses, failure: _failure, wait: _wait, ...rest } = status
   const areErrorsAccepted =
     responses?.isAccepted === true || (pausedByUser !== true && (responses?.failing.length ?? 0) > 0)
   return {

@@ -14,7 +14,7 @@ import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
 import { hasRunWell } from './replace-spec.ts'
 import { hasVersionOf } from './revision-content.ts'
 
-type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'service' | 'taskId'>>
+type Verdict = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'service' | 'taskId' | 'cause' | 'remedy'>>
 
 /** @param hasPassed lets a rollout that still runs count as succeeded */
 export function judgeRevision(
@@ -40,7 +40,7 @@ export function judgeRevision(
   const { report } = revision.addressCheck ?? {}
   const fault = addressFault(report)
   if (fault === undefined) return { state: 'succeeded' }
-  if (report?.isFinal === true) return { state: 'failed', ...fault }
+  if (report?.isFinal === true) return { state: 'failed', cause: 'address', ...fault }
   // The requests are repeated only for a revision that has not ended.
   return { state: revision.outcome?.state === 'running' ? 'running' : 'succeeded' }
 }
@@ -58,8 +58,8 @@ export function hasFailedBlamelessly(revision: StackRevision): boolean {
 }
 
 function failureOf(service: Service): Verdict {
-  const { reason, taskId } = rolloutOf(service)
-  return { state: 'failed', service: nameOf(service), reason, taskId }
+  const { reason, taskId, cause, remedy } = rolloutOf(service)
+  return { state: 'failed', service: nameOf(service), reason, taskId, cause, remedy }
 }
 
 /** The revision with its final outcome, and with the services whose versions have not run well by now. */

@@ -2,7 +2,8 @@ import { supports } from '../../src/api/swarm/capability.ts'
 import { fetchReportOf, nextImagesOf } from '../../src/api/swarm/next-images.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing } from '../../src/api/swarm/task-state.ts'
-import { imageWaitMessage } from '../../src/api/swarm/update-messages.ts'
+import type { UpdateWait } from '../../src/api/generated/objects.ts'
+import { waitForImage } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 
@@ -23,7 +24,7 @@ const NAMED_NODES_MAX = 3
  * waits: it is urgent, and nodes keep its images.
  * @returns undefined if it does not wait
  */
-export function awaitedImages(plan: ServicePlan, pending: readonly Slot[]): { readonly message?: string } | undefined {
+export function awaitedImages(plan: ServicePlan, pending: readonly Slot[]): { readonly wait?: UpdateWait } | undefined {
   const status = plan.service.updateStatus
   if (status?.state !== 'updating' || plan.nowMs >= status.startedAtMs + IMAGE_WAIT_MS) return undefined
   const nodes = fetchingNodes(plan, pending)
@@ -32,7 +33,7 @@ export function awaitedImages(plan: ServicePlan, pending: readonly Slot[]): { re
   plan.wakeAt(status.startedAtMs + (isQuiet ? QUIET_MS : IMAGE_WAIT_MS))
   if (isQuiet) return {}
   const names = nodes.map(({ id, description }) => description?.hostname || id).sort()
-  return { message: imageWaitMessage(names.length > NAMED_NODES_MAX ? 'its nodes' : names.join(', ')) }
+  return { wait: waitForImage(names.length > NAMED_NODES_MAX ? 'its nodes' : names.join(', ')) }
 }
 
 /** The nodes that are still pulling images. The search stops once there are too many to name in a message. */

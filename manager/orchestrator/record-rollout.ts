@@ -1,11 +1,11 @@
 /** Decides how the rollout of a service ends, and stores that. Revisions, clients and features only read it. */
-import type { Node, Outcome, Task } from '../../src/api/generated/objects.ts'
+import { make } from '../../src/api/codec/codec.ts'
+import type { FailureKind, Node, Outcome, Service, Task } from '../../src/api/generated/objects.ts'
 import { hasFailedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import {
-  hasEndedByItself,
   hasFailedByItself,
   isInitializing,
   isJobMode,
@@ -18,31 +18,30 @@ import {
   serviceMode,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
-import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { recoveredAtMs, seriesOf } from '../../src/api/swarm/trouble/crash-loop.ts'
+import { remedyFor } from '../../src/api/swarm/trouble/start-remedy.ts'
+import { because, failureOf, httpErrors } from '../../src/api/swarm/update-messages.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { isMeantToEnd } from '../start-order/condition.ts'
 import { isReconnecting } from '../store/node-status.ts'
+import type { StoreView } from '../store/object-store.ts'
 import { lacksRollout, rolloutOf } from '../store/rollout.ts'
 import { nameOf } from '../store/stack-objects.ts'
+import { crashOf, isCrash, isInCrashLoop } from '../store/verdict.ts'
 import { isNodeDead, isNodeOpen } from './node-fitness.ts'
-import type { ServicePlan } from './service-plan.ts'
+import { ServicePlan } from './service-plan.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
-import { hasPassed, isStalled } from './task-verdicts.ts'
+import { hasPassed, isStuck } from './task-verdicts.ts'
 import { failingTasks } from './update-gates.ts'
 import { missedTimeout } from './update-progress.ts'
-import { explainUpdate } from './update-status.ts'
+import { explainUpdate, type Blame } from './update-status.ts'
 
-/**
- * A rollout fails once this many of its tasks have failed. With the default restart delay, that takes about ten
- * seconds.
- */
-const FAILURES_MAX = 3
 /** How long a task may lack a node before the rollout fails. Stopping tasks may make room meanwhile. */
 const UNPLACED_TIMEOUT_MS = 10_000
 /** A running rollout polls, because the start of a service's first tasks does not trigger the reconciler. */
 const RECHECK_MS = 5_000
 
-type Ending = Pick<Outcome, 'state'> & Partial<Pick<Outcome, 'reason' | 'taskId'>>
+type Ending = Pick<Outcome, 'state'> & Partial<Blame>
 
 /**
  * Stores the rollout's outcome; call it last in a decision. A failure is final, but a service that recovers gets a new,
@@ -62,20 +61,69 @@ export function recordRollout(plan: ServicePlan): void {
     plan.wakeAt(plan.nowMs + Math.min(RECHECK_MS, Math.max(500, configOf(plan.service).monitorMs)))
 }
 
+/**
+ * What the leader says of a service now, for a client that waits for it although no change may have touched it. That is
+ * the running rollout, or else the same judgement of the present tasks. It is not stored: a version that has run well
+ * stays good when its replicas fail later.
+ * @returns undefined while a manager is too old to end rollouts
+ */
+export function judgeService(view: StoreView, service: Service, nowMs: number): Outcome | undefined {
+  const plan = new ServicePlan({ view, service, nowMs, hooks: [], createId: () => '' })
+  const [rollout, now] = [rolloutOf(service), plan.newRollout()]
+  if (now.isProvisional) return undefined
+  if (rollout.state === 'running') return rollout
+  const ending = judgeSettled(plan)
+  return ending === undefined ? now : make('Outcome', { ...now, ...ending, endedAtMs: nowMs })
+}
+
+function judgeSettled(plan: ServicePlan): Ending | undefined {
+  const { service, nowMs } = plan
+  if (hasFailedUpdate(service)) return failedUpdate(plan)
+  const mustComplete = mustRunToEnd(plan)
+  // A replica that has not crashed lately need not serve for the monitor period again.
+  const isSteady = (tasks: readonly Task[]): boolean =>
+    !mustComplete && tasks.some(isUp) && !hasJustCrashed(service, tasks, nowMs)
+  const unfinished = wantedSlots(plan).filter(tasks => !isSteady(tasks) && !isSlotDone(plan, tasks, mustComplete))
+  if (unfinished.length === 0) return { state: 'succeeded' }
+  // Earlier crashes do not decide a start that is under way, as after a reboot.
+  const decided = unfinished.filter(tasks => !tasks.some(task => isStarted(task) && !isStuck(plan, task)))
+  const failure = findFailure(plan, decided, 0)
+  return failure && { state: 'failed', ...failure }
+}
+
+function isUp(task: Task): boolean {
+  return isTaskDesired(task) && isTaskHealthy(task)
+}
+
+function hasJustCrashed(service: Service, tasks: readonly Task[], nowMs: number): boolean {
+  const series = seriesOf(tasks.filter(task => isCrash(service, task)).map(crashOf))
+  return series !== undefined && nowMs < recoveredAtMs(series)
+}
+
+function failedUpdate(plan: ServicePlan): Ending {
+  const { updateStatus } = plan.service
+  return { state: 'failed', ...explainUpdate(plan, failureOf(updateStatus), updateStatus?.message ?? '') }
+}
+
+function mustRunToEnd({ service, isMigration }: ServicePlan): boolean {
+  return (isJobMode(serviceMode(service)) || isMigration) && service.schedule === undefined
+}
+
 /** The rollout's outcome, or undefined while it is still running. */
 function judge(plan: ServicePlan, rollout: Outcome): Ending | undefined {
   const { service } = plan
   if (rollout.isRolledBack) return isRolling(service) ? undefined : { state: 'failed' }
-  if (hasFailedUpdate(service)) return { state: 'failed', ...explainUpdate(plan, service.updateStatus?.message ?? '') }
+  if (hasFailedUpdate(service)) return failedUpdate(plan)
   if (service.updateStatus?.pausedByUser === true) return undefined
-  const mustComplete = (isJobMode(serviceMode(service)) || plan.isMigration) && service.schedule === undefined
+  const mustComplete = mustRunToEnd(plan)
   // A completed rolling update needs no further check: it has already monitored its tasks and applied its failure
   // ratio.
   if (!mustComplete && !isRolling(service) && (service.updateStatus?.completedAtMs ?? 0) >= rollout.startedAtMs)
     return { state: 'succeeded' }
   const unfinished = wantedSlots(plan).filter(tasks => !isSlotDone(plan, tasks, mustComplete))
   if (unfinished.length === 0 && !isRolling(service)) return { state: 'succeeded' }
-  const failure = findFailure(plan, unfinished, rollout) ?? findStall(plan, unfinished.flat(), rollout, mustComplete)
+  const failure =
+    findFailure(plan, unfinished, rollout.startedAtMs) ?? findStall(plan, unfinished.flat(), rollout, mustComplete)
   return failure && { state: 'failed', ...failure }
 }
 
@@ -102,37 +150,36 @@ function isSlotDone(plan: ServicePlan, tasks: readonly Task[], mustComplete: boo
   return tasks.some(task => isTaskLive(task) && hasPassed(plan, task))
 }
 
-type Failure = Omit<Ending, 'state'>
-
-function findFailure(
-  plan: ServicePlan,
-  unfinished: readonly (readonly Task[])[],
-  rollout: Outcome,
-): Failure | undefined {
-  const { service } = plan
+/** @param sinceMs what happened before does not count */
+function findFailure(plan: ServicePlan, unfinished: readonly (readonly Task[])[], sinceMs: number): Blame | undefined {
+  const { service, nowMs } = plan
   const down = unfinished.filter(tasks => tasks.length > 0 && !tasks.some(isTaskHealthy))
   const abandoned = down.find(tasks => !tasks.some(isTaskDesired))?.at(-1)
-  const isOfRollout =
-    !isRolling(service) || (plan.isMigration && (abandoned?.meta?.createdAtMs ?? 0) >= rollout.startedAtMs)
+  const isOfRollout = !isRolling(service) || (plan.isMigration && (abandoned?.meta?.createdAtMs ?? 0) >= sinceMs)
   if (abandoned !== undefined && isOfRollout)
-    return taskFailure(abandoned, `${describeEnd(abandoned)}; it is not restarted`)
+    return blame(plan, 'not-restarted', abandoned, `${describeEnd(abandoned)}; it is not restarted`)
   if (!isRolling(service) || configOf(service).maxFailureRatio === 0) {
-    const ended = down.flat().filter(task => hasEndedByItself(task) && changedAtMs(task) >= rollout.startedAtMs)
-    const [last, erring] = [ended.at(-1), failingTasks(plan)[0]]
-    if (last !== undefined && ended.length >= FAILURES_MAX) return taskFailure(last, describeEnd(last))
-    if (erring !== undefined) return explainUpdate(plan, `update waits ${dueToHttpErrors(erring)}`)
+    const crashes = down.map(tasks => tasks.filter(task => isCrash(service, task) && changedAtMs(task) >= sinceMs))
+    const last = crashes.find(tasks => isInCrashLoop(service, tasks, nowMs))?.at(-1)
+    if (last !== undefined) return blame(plan, 'crash-loop', last, describeEnd(last))
+    const [errors] = failingTasks(plan).map(httpErrors)
+    if (errors !== undefined) return explainUpdate(plan, errors, `update waits ${because(errors)}`)
   }
   const live = down.flat().filter(task => isTaskDesired(task) && isTaskLive(task))
-  const stalled = live.find(isStalled)
-  if (stalled !== undefined) return taskFailure(stalled, describeStall(stalled))
+  const stuck = live.find(task => isStuck(plan, task))
+  if (stuck !== undefined) return blame(plan, 'not-serving', stuck, describeStall(stuck))
   const isWaiting = unfinished.some(tasks => tasks.length === 0) || live.some(task => task.waitsFor !== undefined)
   const job = isWaiting ? plan.order?.failedJob : undefined
   if (job !== undefined)
-    return { reason: `it waits for ${nameOf(job)}, which has failed`, taskId: rolloutOf(job).taskId }
+    return {
+      cause: 'dependency',
+      reason: `it waits for ${nameOf(job)}, which has failed`,
+      taskId: rolloutOf(job).taskId,
+    }
   const unplaced = live.find(task => isUnplaced(task) && lacksNode(task))
   if (unplaced === undefined || mayGetRoom(plan)) return undefined
-  const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), rollout.startedAtMs) + UNPLACED_TIMEOUT_MS)
-  return isEarly ? undefined : taskFailure(unplaced, `has ${unplaced.status?.err}`)
+  const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), sinceMs) + UNPLACED_TIMEOUT_MS)
+  return isEarly ? undefined : blame(plan, 'no-node', unplaced, `has ${unplaced.status?.err}`)
 }
 
 /** Whether the task is pending, and not just until its volume has been transferred. */
@@ -159,7 +206,7 @@ function findStall(
   unfinished: readonly Task[],
   rollout: Outcome,
   isJob: boolean,
-): Failure | undefined {
+): Blame | undefined {
   const live = unfinished.filter(task => isTaskDesired(task) && isTaskLive(task))
   if (isRolling(plan.service) || live.some(isJob ? isStarted : isInitializing)) return undefined
   // Restarts and scheduled runs are no progress.
@@ -172,11 +219,13 @@ function findStall(
   if (timeout === undefined) return undefined
   const [late] = live
   const state = late && `: task ${slotNameOf(late)} ${late.status?.err || `is still ${stateOf(late)}`}`
-  return { reason: `no progress for ${timeout}${state ?? ''}`, taskId: late?.id ?? '' }
+  const remedy = remedyFor(plan.service, 'no-progress', late)
+  return { cause: 'no-progress', reason: `no progress for ${timeout}${state ?? ''}`, taskId: late?.id ?? '', remedy }
 }
 
-function taskFailure(task: Task, predicate: string): Failure {
-  return { reason: `task ${slotNameOf(task)} ${predicate}`, taskId: task.id }
+function blame({ service }: ServicePlan, cause: FailureKind, task: Task, predicate: string): Blame {
+  const remedy = remedyFor(service, cause, task)
+  return { cause, reason: `task ${slotNameOf(task)} ${predicate}`, taskId: task.id, remedy }
 }
 
 function slotNameOf(task: Task): string {

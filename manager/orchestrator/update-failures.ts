@@ -1,9 +1,8 @@
 /** Decides whether a running update has failed, from the verdicts of its tasks. */
-import type { Task } from '../../src/api/generated/objects.ts'
-import type { FailureAction } from '../../src/api/generated/specs.ts'
+import type { Failure, Task } from '../../src/api/generated/objects.ts'
 import { hasFailedByItself, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
-import { dueToFailure, dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { httpErrors, taskEnded } from '../../src/api/swarm/update-messages.ts'
 import { nextImageOf } from './awaited-images.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { currentTaskOf, youngest, type Slot } from './slots.ts'
@@ -12,20 +11,13 @@ import { hasFailed, hasPassed } from './task-verdicts.ts'
 import { failingTasks } from './update-gates.ts'
 import { isAccepted, isOwn } from './update-status.ts'
 
-export interface Failure {
-  readonly action: FailureAction
-  /** Completes "update paused" or "update rolled back". */
-  readonly because: string
-}
-
 /** @param excluded see UpdateScope */
-export function findFailure(plan: ServicePlan, slots: readonly Slot[], excluded: number): Failure | undefined {
-  const action = configOf(plan.service).failureAction
-  const because = action === 'continue' ? failureWithoutRetry(plan, slots) : failureBeyondRatio(plan)
-  if (because !== undefined) return { action, because }
-  const obstacle =
-    excluded > 0 && slots.length === 0 ? 'no active node meets its constraints' : missingImage(plan, slots)
-  return obstacle === undefined ? undefined : { action, because: `because ${obstacle}` }
+export function findUpdateFailure(plan: ServicePlan, slots: readonly Slot[], excluded: number): Failure | undefined {
+  const goesOn = configOf(plan.service).failureAction === 'continue'
+  const failure = goesOn ? failureWithoutRetry(plan, slots) : failureBeyondRatio(plan)
+  if (failure !== undefined) return failure
+  const detail = excluded > 0 && slots.length === 0 ? 'no active node meets its constraints' : missingImage(plan, slots)
+  return detail === undefined ? undefined : { kind: 'obstacle', taskId: '', detail }
 }
 
 /**
@@ -62,20 +54,20 @@ export function awaitsRecovery(plan: ServicePlan, slots: readonly Slot[]): boole
   return configOf(plan.service).failureAction === 'continue' && exceedsRatio(plan, unrecovered(plan, slots).length)
 }
 
-function failureBeyondRatio(plan: ServicePlan): string | undefined {
+function failureBeyondRatio(plan: ServicePlan): Failure | undefined {
   const by = plan.service.spec?.global === undefined ? 'number' : 'node'
   const failed = plan.slots(by).flatMap(slot => lastFailureIn(plan, slot) ?? [])
   const erring = failingTasks(plan).filter(({ taskId }) => !failed.some(({ id }) => id === taskId))
   const last = failed.toSorted((a, b) => (a.status?.appliedAtMs ?? 0) - (b.status?.appliedAtMs ?? 0)).at(-1)
   if (!exceedsRatio(plan, failed.length + erring.length)) return undefined
-  return last === undefined ? erring.map(dueToHttpErrors).at(-1) : dueToFailure(last)
+  return last === undefined ? erring.map(httpErrors).at(-1) : taskEnded(last)
 }
 
 /** With action `continue`, an update fails only if no restart policy retries the slots that it waits for. */
-function failureWithoutRetry(plan: ServicePlan, slots: readonly Slot[]): string | undefined {
+function failureWithoutRetry(plan: ServicePlan, slots: readonly Slot[]): Failure | undefined {
   const broken = unrecovered(plan, slots)
   if (!exceedsRatio(plan, broken.length) || broken.some(slot => currentTaskOf(plan, slot))) return undefined
-  return broken.flatMap(slot => lastFailureIn(plan, slot) ?? []).map(dueToFailure)[0]
+  return broken.flatMap(slot => lastFailureIn(plan, slot) ?? []).map(taskEnded)[0]
 }
 
 /** A task that completed, and is not to run again, counts as recovered. */

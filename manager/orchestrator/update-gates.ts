@@ -1,9 +1,9 @@
 /** Conditions other than task states that hold up an update: HTTP error rates, and a pause requested by label. */
 import { isMovingForward } from '../../src/api/swarm/update-state.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { FailingTask } from '../../src/api/generated/objects.ts'
+import type { FailingTask, UpdateWait } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
-import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { because, httpErrors } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { currentTaskOf, hasOutdatedTask, type Slot } from './slots.ts'
 
@@ -20,15 +20,18 @@ export function hasDoubtedTasks(plan: ServicePlan): boolean {
   return isErrorRateChecked(plan) && (plan.service.updateStatus?.responses?.doubted ?? 0) > 0
 }
 
-/** The status message of an update that HTTP errors keep from advancing or completing; otherwise undefined. */
-export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfig): string | undefined {
+/** The wait of an update that HTTP errors keep from advancing or completing; otherwise undefined. */
+export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfig): UpdateWait | undefined {
   const { responses, dirtySlotsTotal = 0 } = plan.service.updateStatus ?? {}
   if (responses === undefined || !isErrorRateChecked(plan)) return undefined
   const isTooMany = (tasks: number): boolean =>
     Math.min(1, tasks / Math.max(1, dirtySlotsTotal)) > config.maxFailureRatio
   const { failing, doubted } = responses
-  if (failing[0] !== undefined && isTooMany(failing.length)) return `update waits ${dueToHttpErrors(failing[0])}`
-  return isTooMany(failing.length + doubted) ? 'update waits for good responses of its new tasks' : undefined
+  if (failing[0] !== undefined && isTooMany(failing.length))
+    return { kind: 'responses', detail: because(httpErrors(failing[0])) }
+  return isTooMany(failing.length + doubted)
+    ? { kind: 'responses', detail: 'for good responses of its new tasks' }
+    : undefined
 }
 
 /**

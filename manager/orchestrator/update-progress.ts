@@ -15,14 +15,7 @@ import {
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { configOf, watchMsOf } from '../../src/api/swarm/update-config.ts'
-import {
-  dueToFailure,
-  dueToStall,
-  httpErrorsIn,
-  obstacleIn,
-  plannedPause,
-  stallIn,
-} from '../../src/api/swarm/update-messages.ts'
+import { failureOf, noProgress, plannedPause, taskEnded } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import { reportsSinceMs, servingSinceMs } from '../store/verdict.ts'
 import type { ServicePlan } from './service-plan.ts'
@@ -47,7 +40,8 @@ export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[])
   // The pause comes only after the new tasks have been watched, so that an early crash fails the update instead.
   if (slotsBeforePause(plan, slots) > 0 || plan.waitsUntil(watchEndMs(plan))) return
   const message = plannedPause(slots.length - left.length, slots.length)
-  const updateStatus = { ...status, state: 'paused', message, pausedByUser: true, isPastPause: true } as const
+  const wait = { kind: 'approval', detail: '' } as const
+  const updateStatus = { ...status, state: 'paused', message, wait, pausedByUser: true, isPastPause: true } as const
   plan.updateService({ ...plan.service, updateStatus })
 }
 
@@ -62,8 +56,7 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   }
   // A slot whose task has failed for good will never pass, so the update need not wait for its deadline.
   const awaited = unfinished.filter(slot => !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
-  if (awaited[0] !== undefined && !awaited.includes(undefined))
-    return failUpdate(plan, configOf(plan.service).failureAction, dueToFailure(awaited[0]))
+  if (awaited[0] !== undefined && !awaited.includes(undefined)) return failUpdate(plan, taskEnded(awaited[0]))
   const isAnyLeft = unfinished.length > 0 && (unfinished.length === slots.length || !unfinished.every(isTolerated))
   if (isAnyLeft || plan.waitsUntil(watchEndMs(plan))) {
     if (before.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
@@ -71,8 +64,7 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   }
   const isRollback = status.state === 'rollback-started'
   // Keep these rollback reasons in the message, because no failed task records them.
-  const keepsReason =
-    isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message) ?? obstacleIn(status.message)) !== undefined
+  const keepsReason = isRollback && (failureOf(status)?.kind ?? 'task-ended') !== 'task-ended'
   const skipped = plan
     .tasks()
     .filter(task => occupiesSlot(task) && plan.isDirty(task) && isOnPausedNode(plan, task)).length
@@ -85,7 +77,7 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.
   const { lastGood: _, ...proven } = plan.service
-  const updateStatus = { ...status, state, message, completedAtMs: plan.nowMs } as const
+  const updateStatus = { ...status, state, message, wait: undefined, completedAtMs: plan.nowMs } as const
   plan.updateService({ ...(slots.length > 0 ? proven : plan.service), updateStatus })
 }
 
@@ -118,11 +110,12 @@ function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots:
   const { failureAction } = configOf(plan.service)
   const isRetry = (task: Task): boolean =>
     task.restart?.byUpdate === false && (task.meta?.createdAtMs ?? 0) >= startedAtMs && !plan.isDirty(task)
-  const hasFailedAgain = (task: Task): boolean => hasEndedByItself(task) && isRetry(task) && !isAccepted(plan, task)
+  const hasFailedAgain = (task: Task): boolean =>
+    hasEndedByItself(task) && task.isExcused !== true && isRetry(task) && !isAccepted(plan, task)
   const again = failureAction === 'continue' ? undefined : plan.tasks().findLast(hasFailedAgain)
   const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
   const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])
-  if (failed !== undefined) failUpdate(plan, failureAction, dueToFailure(failed))
+  if (failed !== undefined) failUpdate(plan, taskEnded(failed))
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */
@@ -158,9 +151,10 @@ export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[]
   const timeout = missedTimeout(plan, Math.max(progressMs, reportedMs))
   if (timeout === undefined) return
   const blocker = late && { taskId: late.task.id, state: describeBlocker(plan, late.slot, late.task) }
-  const because =
-    awaited === undefined ? dueToStall(timeout, blocker) : dueToStall(`${timeout} of waiting for ${awaited}`)
-  failUpdate(plan, configOf(plan.service).failureAction, because)
+  failUpdate(
+    plan,
+    awaited === undefined ? noProgress(timeout, blocker) : noProgress(`${timeout} of waiting for ${awaited}`),
+  )
 }
 
 /**

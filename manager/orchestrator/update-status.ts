@@ -1,15 +1,24 @@
-import type { FailureAction } from '../../src/api/generated/specs.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
-import type { Outcome, Service, Task, UpdateState, UpdateStatus } from '../../src/api/generated/objects.ts'
-import { failureIn, isWaitForImage, stallIn } from '../../src/api/swarm/update-messages.ts'
+import type {
+  Failure,
+  Outcome,
+  Service,
+  Task,
+  UpdateState,
+  UpdateStatus,
+  UpdateWait,
+} from '../../src/api/generated/objects.ts'
+import { remedyFor } from '../../src/api/swarm/trouble/start-remedy.ts'
+import { configOf } from '../../src/api/swarm/update-config.ts'
+import { because, waitOf } from '../../src/api/swarm/update-messages.ts'
 import { isRolling } from '../../src/api/swarm/update-state.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 import { oldValuesIn } from '../control/blob-values.ts'
 import { lacksRollout } from '../store/rollout.ts'
 import type { ServicePlan } from './service-plan.ts'
 
 const IN_PROGRESS = 'update in progress'
-const ROLLBACK_WAITS = '; rollback waits for '
 
 /** Starts the update if a slot is outdated, and stores the number of slots that the failure ratio refers to. */
 export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
@@ -32,41 +41,39 @@ export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
 }
 
 /**
- * Shows in the status what the update waits for, if anything. Its progress deadline starts again after a pull. The
- * message of a rollback keeps its cause, and adds only the `services` that it waits for.
+ * Stores what the update waits for, if anything. Its progress deadline starts again after a pull. A rollback keeps its
+ * message, and notes only the services that it waits for.
  */
-export function noteWait(plan: ServicePlan, wait: string | undefined, services: string | undefined): void {
+export function noteWait(plan: ServicePlan, awaited: UpdateWait | undefined): void {
   const status = plan.service.updateStatus
   if (status === undefined || !isRolling(plan.service)) return
-  const [cause = ''] = status.message.split(ROLLBACK_WAITS)
-  const ofRollback = services === undefined ? cause : `${cause}${ROLLBACK_WAITS}${services}`
-  const message = status.state === 'updating' ? (wait ?? IN_PROGRESS) : ofRollback
-  if (status.message === message) return
-  setStatus(plan, {
-    ...status,
-    message,
-    ...([status.message, message].some(isWaitForImage) && { progressAtMs: plan.nowMs }),
-  })
+  const isUpdate = status.state === 'updating'
+  const wait = isUpdate || awaited?.kind === 'services' ? awaited : undefined
+  const message = !isUpdate ? status.message : wait === undefined ? IN_PROGRESS : `update waits ${wait.detail}`
+  if (status.message === message && isSameData(status.wait, wait)) return
+  const isPulling = [waitOf(status), wait?.kind].includes('image')
+  setStatus(plan, { ...status, message, wait, ...(isPulling && { progressAtMs: plan.nowMs }) })
 }
 
 /**
  * Pauses or rolls back an update that has failed. A rollback is never rolled back, and without a good spec to return
  * to, or with one that an update would be refused for, the update is paused.
  */
-export function failUpdate(plan: ServicePlan, action: FailureAction, because: string): void {
+export function failUpdate(plan: ServicePlan, failure: Failure): void {
   const isRollback = plan.service.updateStatus?.state === 'rollback-started'
-  if (isRollback) setState(plan, 'rollback-paused', `rollback paused ${because}`)
-  else if (action !== 'rollback') setState(plan, 'paused', `update paused ${because}`)
-  else rollBack(plan, because)
+  if (isRollback) pause(plan, 'rollback-paused', failure, `rollback paused ${because(failure)}`)
+  else if (configOf(plan.service).failureAction === 'rollback') rollBack(plan, failure)
+  else pause(plan, 'paused', failure, `update paused ${because(failure)}`)
 }
 
-function rollBack(plan: ServicePlan, because: string): void {
+function rollBack(plan: ServicePlan, failure: Failure): void {
   const good = withLastGoodSpec(plan.service)
   const fault = good === undefined ? 'no other version has run well' : plan.rollbackFault(good.spec)
   if (good?.updateStatus === undefined || fault !== undefined)
-    return setState(plan, 'paused', `update paused ${because}; ${fault}`)
+    return pause(plan, 'paused', failure, `update paused ${because(failure)}; ${fault}`)
   const { previousSpec: _, previousSpecFailed: _failed, updateStatus, ...rest } = good
-  const { reason, taskId } = explainUpdate(plan, `update rolled back ${because}`)
+  const message = `update rolled back ${because(failure)}`
+  const { reason, ...blame } = explainUpdate(plan, failure, message)
   const old = oldValuesIn(plan.view, good.spec?.task)
   const service: Service = {
     ...rest,
@@ -74,13 +81,15 @@ function rollBack(plan: ServicePlan, because: string): void {
     rollout: {
       ...((lacksRollout(plan.service) ? undefined : rest.rollout) ?? plan.newRollout()),
       reason: old.length === 0 ? reason : `${reason}; it has the old value of ${old.join(' and ')}`,
-      taskId,
+      ...blame,
       isRolledBack: true,
     },
     updateStatus: {
       ...updateStatus,
       state: 'rollback-started',
-      message: `update rolled back ${because}`,
+      message,
+      failure,
+      wait: undefined,
       dirtySlotsTotal: 0,
       allReplacedAtMs: 0,
       progressAtMs: plan.nowMs,
@@ -90,17 +99,26 @@ function rollBack(plan: ServicePlan, because: string): void {
   plan.wakeAt(plan.nowMs)
 }
 
+/** The part of an outcome that explains a failure. */
+export type Blame = Pick<Outcome, 'reason' | 'taskId' | 'cause' | 'remedy'>
+
 /** Adds the error of the blamed task to the message of a failed update, since the task may soon be deleted. */
-export function explainUpdate(plan: ServicePlan, message: string): Pick<Outcome, 'reason' | 'taskId'> {
-  const taskId = (failureIn(message) ?? stallIn(message))?.taskId ?? ''
-  const { err, initializing } = plan.task(taskId)?.status ?? {}
+export function explainUpdate(plan: ServicePlan, failure: Failure | undefined, message: string): Blame {
+  const { kind: cause = 'other', taskId = '' } = failure ?? {}
+  const task = plan.task(taskId)
+  const { err, initializing } = task?.status ?? {}
   const error = err || (initializing === false && 'it keeps failing its health check')
-  return { reason: error ? `${message}: ${error}` : message, taskId }
+  return {
+    cause,
+    reason: error ? `${message}: ${error}` : message,
+    taskId,
+    remedy: remedyFor(plan.service, cause, task),
+  }
 }
 
-function setState(plan: ServicePlan, state: UpdateState, message: string): void {
+function pause(plan: ServicePlan, state: UpdateState, failure: Failure, message: string): void {
   const status = plan.service.updateStatus
-  if (status !== undefined) setStatus(plan, { ...status, state, message })
+  if (status !== undefined) setStatus(plan, { ...status, state, message, failure, wait: undefined })
 }
 
 function setStatus(plan: ServicePlan, updateStatus: UpdateStatus): void {

@@ -1,5 +1,5 @@
 /** Decides for the whole service how many outdated slots may get a successor now, and which. */
-import type { Task } from '../../src/api/generated/objects.ts'
+import type { Task, UpdateWait } from '../../src/api/generated/objects.ts'
 import { DEFAULT_UPDATE_MONITOR_MS, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import {
   isAtLeast,
@@ -10,7 +10,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
-import { waitsForProof } from '../../src/api/swarm/update-messages.ts'
+import { waitForMonitor } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import { servingSinceMs } from '../store/verdict.ts'
 import { awaitedImages } from './awaited-images.ts'
@@ -30,8 +30,8 @@ export interface Turns {
   readonly slots: readonly WaitingSlot[]
   /** Whether nothing is under way or awaited, so that the update may be over. */
   readonly isIdle: boolean
-  /** The status message, if the update waits for something that users should know of. */
-  readonly wait?: string
+  /** What the update waits for, if users should know of it. */
+  readonly wait?: UpdateWait
   /** The other services that it waits for, as the text after "waits for". */
   readonly services?: string
 }
@@ -52,8 +52,9 @@ export function takeTurns(plan: ServicePlan, slots: readonly WaitingSlot[]): Tur
   const unused = outdated.filter(({ state }) => state.task.waitsFor !== undefined)
   const queue = outdated.filter(({ state }) => state.task.waitsFor === undefined)
   const services = awaitedServices(plan, slots, queue)
-  if (awaitsRecovery(plan, slots)) return { slots: [], isIdle: false, services }
-  const wait = services === undefined ? awaitedResponses(plan, config) : `update waits for ${services}`
+  const forServices = services === undefined ? undefined : ({ kind: 'services', detail: `for ${services}` } as const)
+  if (awaitsRecovery(plan, slots)) return { slots: [], isIdle: false, wait: forServices, services }
+  const wait = forServices ?? awaitedResponses(plan, config)
   // With start-first the old task serves during the pull, and the new one may go to another node.
   const fetching = config.order === 'stop-first' ? awaitedImages(plan, queue) : undefined
   if (wait !== undefined) return { slots: unused, isIdle: false, wait, services }
@@ -63,7 +64,7 @@ export function takeTurns(plan: ServicePlan, slots: readonly WaitingSlot[]): Tur
   return {
     slots: [...unused, ...chosen],
     isIdle: busy + unused.length + chosen.length === 0,
-    wait: fetching?.message ?? (chosen.length === 0 ? awaitedProof(plan, slots) : undefined),
+    wait: fetching?.wait ?? (chosen.length === 0 ? awaitedProof(plan, slots) : undefined),
   }
 }
 
@@ -162,13 +163,13 @@ function awaitedServices(
   return slots.map(slot => currentTaskOf(plan, slot)?.waitsFor).find(services => services !== undefined)
 }
 
-/** The status message while the update only waits for a new task to pass. */
-function awaitedProof(plan: ServicePlan, slots: readonly WaitingSlot[]): string | undefined {
+/** The wait of an update that only needs a new task to pass. */
+function awaitedProof(plan: ServicePlan, slots: readonly WaitingSlot[]): UpdateWait | undefined {
   const isStarting = (task: Task): boolean =>
     occupiesSlot(task) && !isTaskHealthy(task) && task.restart?.excludesPredecessor !== true
   const isWaiting =
     slots.some(({ state }) => plan.fallback.has(state.task)) &&
     slots.some(slot => isOnTrial(plan, slot)) &&
     !ownTasks(plan).some(isStarting)
-  return isWaiting ? waitsForProof(goDuration(configOf(plan.service).monitorMs * 1e6)) : undefined
+  return isWaiting ? waitForMonitor(goDuration(configOf(plan.service).monitorMs * 1e6)) : undefined
 }

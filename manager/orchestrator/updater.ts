@@ -11,7 +11,7 @@ import { successorByUpdate } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { advanceSlots, type WaitingSlot } from './slot-steps.ts'
 import { hasOutdatedTask, type Slot } from './slots.ts'
-import { findFailure } from './update-failures.ts'
+import { findUpdateFailure } from './update-failures.ts'
 import { acceptWithoutUpdate, concludeUpdate, enforceDeadline } from './update-progress.ts'
 import { failUpdate, noteWait, startUpdate } from './update-status.ts'
 import { takeTurns } from './update-turns.ts'
@@ -42,7 +42,7 @@ export function updateSlots(plan: ServicePlan, all: readonly Slot[], scope: Upda
   if (!isRolling(plan.service) && !slots.some(({ state }) => state.name === 'outdated')) return
   const turns = takeTurns(plan, slots)
   for (const slot of turns.slots) replace(plan, slot, configOf(plan.service).order)
-  noteWait(plan, turns.wait, turns.services)
+  noteWait(plan, turns.wait)
   if (isRolling(plan.service) && turns.isIdle) concludeUpdate(plan, slots)
   if (isRolling(plan.service)) enforceDeadline(plan, slots, turns.services)
 }
@@ -54,11 +54,11 @@ export function updateSlots(plan: ServicePlan, all: readonly Slot[], scope: Upda
  */
 function judgeUpdate(plan: ServicePlan, slots: readonly Slot[], excluded: number): boolean {
   startUpdate(plan, slots.filter(slot => hasOutdatedTask(plan, slot)).length + excluded)
-  const failure = isRolling(plan.service) ? findFailure(plan, slots, excluded) : undefined
+  const failure = isRolling(plan.service) ? findUpdateFailure(plan, slots, excluded) : undefined
   if (failure === undefined) return false
   // The failure action would stop a new task that is working on its data, so it waits for that.
   if (plan.tasks().some(task => isInitializing(task) && !plan.isDirty(task))) return true
-  failUpdate(plan, failure.action, failure.because)
+  failUpdate(plan, failure)
   plan.recount()
   return true
 }

@@ -1,18 +1,23 @@
 /**
  * The one judge of a task. A task serves once its node reports it as running. It has passed when it has served for the
- * monitor period, and has failed if it ends or turns unhealthy before that. A stop by the cluster gives no verdict.
+ * monitor period, and has failed if it ends or turns unhealthy before that. A stop by the cluster gives no verdict,
+ * and neither does an exit while a dependency is starting.
  */
 import type { Service, Task, TaskStatus, TaskVerdict } from '../../src/api/generated/objects.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { exitIn } from '../../src/api/swarm/status-messages.ts'
 import {
   hasEndedByItself,
+  hasFailedByItself,
+  isTaskDesired,
   isTaskHealthy,
   isTaskServing,
   occupiesSlot,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
+import { isCrashLoop, seriesOf, type Crash } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
 import { isReconnecting } from './node-status.ts'
 import type { StoreView } from './object-store.ts'
@@ -25,6 +30,7 @@ type View = Pick<StoreView, 'get'>
 /** The stored verdict, or else the one that the task has earned by now. */
 export function verdictOf(view: View, service: Service, task: Task, nowMs: number): TaskVerdict {
   if (task.verdict !== undefined) return task.verdict
+  if (task.isExcused === true) return 'open'
   if (!hasBrokenDown(task)) return passesAtMs(view, service, task, nowMs) <= nowMs ? 'passed' : 'open'
   if (stateOf(task) === 'complete' && runsOnce(view, service, task)) return 'passed'
   return servedMs(task) > configOf(service).monitorMs ? 'passed' : 'failed'
@@ -61,6 +67,32 @@ export function withStatus(task: Task, status: TaskStatus): Task {
 /** Whether the task has ended by itself, or has turned unhealthy. */
 export function hasBrokenDown(task: Task): boolean {
   return hasEndedByItself(task) || (stateOf(task) === 'running' && !isTaskHealthy(task))
+}
+
+/**
+ * Whether the task's node reports that it is idle, and has never been healthy. That is no verdict, because the task
+ * runs on and may yet serve.
+ */
+export function isStalled(task: Task): boolean {
+  return task.status?.initializing === false && stateOf(task) === 'starting' && isTaskDesired(task)
+}
+
+/** Whether the task has failed, or is always restarted and has exited with 0 before it had passed. */
+export function isCrash(service: Service, task: Task): boolean {
+  if (task.desiredState === 'remove') return false
+  if (stateOf(task) !== 'complete') return hasFailedByItself(task)
+  const isRestarted = restartPolicyOf(task.spec?.restart).condition === 'any' && task.jobIteration === undefined
+  return isRestarted && servedMs(task) <= configOf(service).monitorMs
+}
+
+export function crashOf({ status, spec, restart, isExcused }: Task): Crash {
+  const atMs = status?.appliedAtMs ?? 0
+  return { atMs, restartAtMs: atMs + restartPolicyOf(spec?.restart).delayMs, isOfUpdate: restart?.byUpdate, isExcused }
+}
+
+/** @param tasks those of one slot */
+export function isInCrashLoop(service: Service, tasks: readonly Task[], nowMs: number): boolean {
+  return isCrashLoop(seriesOf(tasks.filter(task => isCrash(service, task)).map(crashOf)), nowMs)
 }
 
 /** Whether the task's node has given up its start, in a version that has run well. */

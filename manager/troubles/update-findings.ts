@@ -2,7 +2,7 @@ import type { OutcomeState, Service, Stack, Task } from '../../src/api/generated
 import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { sentence, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { failureIn, httpErrorsIn, obstacleIn, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { failureOf } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { revisionState } from '../store/rollout.ts'
@@ -113,25 +113,22 @@ function whyFailed(
   lastFailure: LastFailure,
 ): Explanation & { taskId?: string } {
   const { name } = serviceSubject(service)
-  const message = service.updateStatus?.message ?? ''
-  const [errors, stall] = [httpErrorsIn(message), stallIn(message)]
-  const blamedTask = view.get('task', errors?.taskId ?? stall?.taskId ?? '')
-  const details = blamedTask === undefined ? '' : ` ${taskDetails(blamedTask)}`
-  if (stall !== undefined)
+  const { kind, taskId = '', detail = '' } = failureOf(service.updateStatus) ?? {}
+  const named = view.get('task', taskId)
+  const details = named === undefined ? '' : ` ${taskDetails(named)}`
+  if (kind === 'no-progress')
     return {
-      cause: `It made ${stall.reason}.${details}`,
+      cause: `It made ${detail}.${details}`,
       remedy: `See why in "shoal service ps --no-trunc ${name}" and "shoal service logs ${name}".`,
-      ...(blamedTask && { taskId: blamedTask.id }),
+      ...(named && { taskId }),
     }
-  if (errors !== undefined)
+  if (kind === 'http-errors')
     return {
-      cause: `A new task failed: ${errors.counts}.${details}`,
+      cause: `A new task failed: ${detail}.${details}`,
       remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
-      taskId: errors.taskId,
+      taskId,
     }
-  const obstacle = obstacleIn(message)
-  if (obstacle !== undefined) return { cause: sentence(obstacle), remedy: 'Its old tasks were left running.' }
-  const named = view.get('task', failureIn(message)?.taskId ?? '')
+  if (kind === 'obstacle') return { cause: sentence(detail), remedy: 'Its old tasks were left running.' }
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??
     lastFailure(service.id, startedMs(service)) ??

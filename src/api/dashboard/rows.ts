@@ -7,6 +7,7 @@ import { hasRuns } from '../swarm/service-lifetime.ts'
 import type { PortConfig, ServiceSpec } from '../generated/specs.ts'
 import { stackOf, STOPPED_LABEL } from '../swarm/stack.ts'
 import { isOutOfMemory, isTaskDesired, isTaskServing, serviceMode, stateOf } from '../swarm/task-state.ts'
+import { shownMessage } from '../swarm/update-messages.ts'
 import { dataMountsOf } from '../swarm/volume/data-mounts.ts'
 import { allowsSeveralWriters } from '../swarm/volume/volume-labels.ts'
 import { imageOf, listReplacedValues, listServiceChanges } from './describe-spec-change.ts'
@@ -89,7 +90,7 @@ export function serviceRow(service: Service): ServiceRow {
     ...rollbackOf(service),
     ...(status !== undefined &&
       status.state !== 'none' && {
-        update: { state: UPDATE_STATES[status.state], startedMs: status.startedAtMs, message: status.message },
+        update: { state: UPDATE_STATES[status.state], startedMs: status.startedAtMs, message: shownMessage(status) },
       }),
     updateRule: { parallelism, delayMs, order, failureAction },
   }

@@ -1,4 +1,5 @@
 /** JSON shapes of the Docker Engine API for Swarm objects (its public OpenAPI description, Apache-2.0). */
+import type { FailureKind, WaitKind } from '../generated/objects.ts'
 import type {
   ClusterInfo,
   GenericResources,
@@ -358,6 +359,11 @@ export interface Service {
   }
   /** Shoal extension, in lists with `status` and `rollout`. */
   readonly Rollout?: RolloutOutcome
+  /**
+   * Shoal extension, likewise: what the leader says of the service now. That is its rollout while one runs, and
+   * otherwise the same judgement of its present tasks. `Wait`: what its update waits for.
+   */
+  readonly Verdict?: RolloutOutcome & { readonly Wait?: WaitKind }
   readonly ServiceStatus?: {
     readonly RunningTasks?: number
     readonly DesiredTasks?: number
@@ -496,4 +502,8 @@ export interface RolloutOutcome {
   /** The service that has failed, and the task whose logs explain why. */
   readonly Service?: string
   readonly TaskID?: string
+  /** Absent if version 0.5.0 or earlier has ended it. */
+  readonly Cause?: FailureKind
+  /** The setting that would have allowed the start, as a sentence. */
+  readonly Remedy?: string
 }

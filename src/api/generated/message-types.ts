@@ -433,6 +433,7 @@ import type {
   Endpoint,
   Eviction,
   FailingTask,
+  Failure,
   FailurePolicy,
   FetchReport,
   HttpCertificate,
@@ -490,6 +491,7 @@ import type {
   TunnelKey,
   UnmetRequirements,
   UpdateStatus,
+  UpdateWait,
   VirtualIp,
   Volume,
   VolumeBackups,
@@ -875,6 +877,7 @@ export interface MessageTypes {
   readonly ExplainPlacementResponse: ExplainPlacementResponse
   readonly ExternalCa: ExternalCa
   readonly FailingTask: FailingTask
+  readonly Failure: Failure
   readonly FailurePolicy: FailurePolicy
   readonly FetchReport: FetchReport
   readonly FilePacket: FilePacket
@@ -1280,6 +1283,7 @@ export interface MessageTypes {
   readonly UpdateStatus: UpdateStatus
   readonly UpdateTaskStatusRequest: UpdateTaskStatusRequest
   readonly UpdateTaskStatusResponse: UpdateTaskStatusResponse
+  readonly UpdateWait: UpdateWait
   readonly UseNodeKeysRequest: UseNodeKeysRequest
   readonly UseNodeKeysResponse: UseNodeKeysResponse
   readonly UseVolumeRequest: UseVolumeRequest

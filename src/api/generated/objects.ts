@@ -210,6 +210,41 @@ export interface UpdateStatus {
   readonly responses?: ResponseVerdict
   /** when it was last resumed or ended a wait; its progress deadline starts again then */
   readonly progressAtMs?: number
+  /** What `message` says, for programs. Read them with failureOf() and waitOf(): versions up to 0.5.0 store neither. */
+  readonly failure?: Failure
+  readonly wait?: UpdateWait
+}
+
+/**
+ * task_ended: a task of an update. not_serving: it runs, but is idle and not healthy. obstacle: no task has been tried.
+ */
+export type FailureKind =
+  | 'other'
+  | 'task-ended'
+  | 'crash-loop'
+  | 'not-restarted'
+  | 'not-serving'
+  | 'http-errors'
+  | 'no-progress'
+  | 'no-node'
+  | 'obstacle'
+  | 'dependency'
+  | 'address'
+
+/** task_id: the task whose logs explain it. detail: what was seen, as a clause. */
+export interface Failure {
+  readonly kind: FailureKind
+  readonly taskId: string
+  readonly detail: string
+}
+
+/** approval: the pause that the label shoal.update.pause-after asks for. user: any other pause on request. */
+export type WaitKind = 'services' | 'image' | 'monitor' | 'responses' | 'approval' | 'user'
+
+/** detail: the words after "waits". */
+export interface UpdateWait {
+  readonly kind: WaitKind
+  readonly detail: string
 }
 
 /** What the leader makes of the responses of an update's new tasks through the HTTP ingress. */
@@ -326,6 +361,10 @@ export interface Outcome {
   readonly isRolledBack: boolean
   /** an older manager may lead and never end it, so clients are not shown it */
   readonly isProvisional: boolean
+  /** absent: it has not failed, or version 0.5.0 or earlier has ended it */
+  readonly cause?: FailureKind
+  /** the setting that would have allowed the start */
+  readonly remedy?: string
 }
 
 /** The last spec of a service that ran well. Without a spec, none has. */
@@ -391,6 +430,8 @@ export interface TaskStatus {
   readonly initializing?: boolean
   /** the server that its node has recognised in its container, such as "Redis" */
   readonly database?: string
+  /** it runs without a health check, but does not listen on an exposed port yet */
+  readonly isOpening?: boolean
   /** of a pending task; read it with unmetRequirementsOf() */
   readonly unmet?: UnmetRequirements
 }
@@ -490,6 +531,8 @@ export interface Task {
   readonly hungStarts?: number
   /** under `shoal up`; absent: its leader was before 0.6.0 */
   readonly linkLayout?: LinkLayout
+  /** it exited while a dependency was starting, which says nothing about its version */
+  readonly isExcused?: boolean
 }
 
 /**
@@ -715,15 +758,22 @@ export interface StackRevision {
  */
 export type AddressState = 'unchecked' | 'answered' | 'guarded' | 'plain' | 'silent' | 'unserved'
 
-/** What a request along an address has shown. note: why the application has not answered. */
+/**
+ * What a request along an address has shown. note: why the application has not answered.
+ * status: of the application's response; absent for a port, and from nodes up to 0.5.0.
+ * asks_to_retry: the response had a Retry-After header, as a maintenance page has.
+ */
 export interface Observation {
   readonly state: AddressState
   readonly note: string
+  readonly status?: number
+  readonly asksToRetry?: boolean
 }
 
 /**
  * service: its name. key: the routeKey() of a route, or a published port as "8080/tcp".
  * has_answered: it did before the revision changed its service, so it is no spare port.
+ * earlier_status: of its response then.
  */
 export interface ObservedAddress {
   readonly service: string
@@ -731,6 +781,7 @@ export interface ObservedAddress {
   readonly isRoute: boolean
   readonly seen?: Observation
   readonly hasAnswered?: boolean
+  readonly earlierStatus?: number
 }
 
 export interface ProxyFault {

@@ -4102,6 +4102,11 @@ export const SCHEMA = {
          "oneof": [
           "withStatuses"
          ]
+        },
+        "_withVerdicts": {
+         "oneof": [
+          "withVerdicts"
+         ]
         }
        },
        "fields": {
@@ -4117,6 +4122,13 @@ export const SCHEMA = {
         "withStatuses": {
          "type": "bool",
          "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "withVerdicts": {
+         "type": "bool",
+         "id": 4,
          "options": {
           "proto3_optional": true
          }
@@ -4383,6 +4395,13 @@ export const SCHEMA = {
        "fields": {}
       },
       "ServiceStatus": {
+       "oneofs": {
+        "_verdict": {
+         "oneof": [
+          "verdict"
+         ]
+        }
+       },
        "fields": {
         "serviceId": {
          "type": "string",
@@ -4404,6 +4423,13 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 5
+        },
+        "verdict": {
+         "type": "Outcome",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -8376,6 +8402,16 @@ export const SCHEMA = {
          "oneof": [
           "progressAtMs"
          ]
+        },
+        "_failure": {
+         "oneof": [
+          "failure"
+         ]
+        },
+        "_wait": {
+         "oneof": [
+          "wait"
+         ]
         }
        },
        "fields": {
@@ -8437,6 +8473,73 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "failure": {
+         "type": "Failure",
+         "id": 12,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "wait": {
+         "type": "UpdateWait",
+         "id": 13,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "FailureKind": {
+       "values": {
+        "other": 0,
+        "task-ended": 1,
+        "crash-loop": 2,
+        "not-restarted": 3,
+        "not-serving": 4,
+        "http-errors": 5,
+        "no-progress": 6,
+        "no-node": 7,
+        "obstacle": 8,
+        "dependency": 9,
+        "address": 10
+       }
+      },
+      "Failure": {
+       "fields": {
+        "kind": {
+         "type": "FailureKind",
+         "id": 1
+        },
+        "taskId": {
+         "type": "string",
+         "id": 2
+        },
+        "detail": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "WaitKind": {
+       "values": {
+        "services": 0,
+        "image": 1,
+        "monitor": 2,
+        "responses": 3,
+        "approval": 4,
+        "user": 5
+       }
+      },
+      "UpdateWait": {
+       "fields": {
+        "kind": {
+         "type": "WaitKind",
+         "id": 1
+        },
+        "detail": {
+         "type": "string",
+         "id": 2
         }
        }
       },
@@ -8760,6 +8863,18 @@ export const SCHEMA = {
        }
       },
       "Outcome": {
+       "oneofs": {
+        "_cause": {
+         "oneof": [
+          "cause"
+         ]
+        },
+        "_remedy": {
+         "oneof": [
+          "remedy"
+         ]
+        }
+       },
        "fields": {
         "state": {
          "type": "OutcomeState",
@@ -8792,6 +8907,20 @@ export const SCHEMA = {
         "isProvisional": {
          "type": "bool",
          "id": 8
+        },
+        "cause": {
+         "type": "FailureKind",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "remedy": {
+         "type": "string",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -8875,6 +9004,11 @@ export const SCHEMA = {
          "oneof": [
           "database"
          ]
+        },
+        "_isOpening": {
+         "oneof": [
+          "isOpening"
+         ]
         }
        },
        "fields": {
@@ -8943,6 +9077,13 @@ export const SCHEMA = {
         "database": {
          "type": "string",
          "id": 132,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isOpening": {
+         "type": "bool",
+         "id": 134,
          "options": {
           "proto3_optional": true
          }
@@ -9144,6 +9285,11 @@ export const SCHEMA = {
          "oneof": [
           "linkLayout"
          ]
+        },
+        "_isExcused": {
+         "oneof": [
+          "isExcused"
+         ]
         }
        },
        "fields": {
@@ -9296,6 +9442,13 @@ export const SCHEMA = {
         "linkLayout": {
          "type": "LinkLayout",
          "id": 27,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isExcused": {
+         "type": "bool",
+         "id": 28,
          "options": {
           "proto3_optional": true
          }
@@ -10004,6 +10157,18 @@ export const SCHEMA = {
        }
       },
       "Observation": {
+       "oneofs": {
+        "_status": {
+         "oneof": [
+          "status"
+         ]
+        },
+        "_asksToRetry": {
+         "oneof": [
+          "asksToRetry"
+         ]
+        }
+       },
        "fields": {
         "state": {
          "type": "AddressState",
@@ -10012,6 +10177,20 @@ export const SCHEMA = {
         "note": {
          "type": "string",
          "id": 2
+        },
+        "status": {
+         "type": "uint32",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "asksToRetry": {
+         "type": "bool",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -10020,6 +10199,11 @@ export const SCHEMA = {
         "_hasAnswered": {
          "oneof": [
           "hasAnswered"
+         ]
+        },
+        "_earlierStatus": {
+         "oneof": [
+          "earlierStatus"
          ]
         }
        },
@@ -10043,6 +10227,13 @@ export const SCHEMA = {
         "hasAnswered": {
          "type": "bool",
          "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "earlierStatus": {
+         "type": "uint32",
+         "id": 6,
          "options": {
           "proto3_optional": true
          }

@@ -2,7 +2,7 @@ import type { HttpRoute } from './http/http-route.ts'
 import { middlewareNames } from './http/route-parts.ts'
 import type { Service } from '../generated/objects.ts'
 import { updateLabelsOf } from './labels/update-labels.ts'
-import { isPlannedPause } from './update-messages.ts'
+import { waitOf } from './update-messages.ts'
 
 /** Whether an update or a rollback of the service is running or paused. */
 export function hasUnfinishedUpdate({ updateStatus }: Service): boolean {
@@ -26,7 +26,7 @@ export function isMovingForward({ updateStatus, specVersion, restoredSpecVersion
 
 /** Whether the update is paused by the label `shoal.update.pause-after`, so nobody has approved its version yet. */
 export function awaitsApproval({ updateStatus }: Service): boolean {
-  return updateStatus?.state === 'paused' && isPlannedPause(updateStatus.message)
+  return updateStatus?.state === 'paused' && waitOf(updateStatus) === 'approval'
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Service, Task, TaskState } from '../../api/engine/swarm-json.ts'
-import { dueToHttpErrors, imageWaitMessage } from '../../api/swarm/update-messages.ts'
+import { because, httpErrors, waitForImage } from '../../api/swarm/update-messages.ts'
 import { progressOf, type StateBeforeChange } from './service-progress.ts'
 
 const NEW: StateBeforeChange = { ended: new Set() }
@@ -142,7 +142,7 @@ test('a pause on request is no failure, and ends the wait once its new tasks run
 })
 
 test('an update that waits for a task with HTTP errors fails with that task, though the managers go on', () => {
-  const Message = `update waits ${dueToHttpErrors({ taskId: '1', total: 20, errors: 18 })}`
+  const Message = `update waits ${because(httpErrors({ taskId: '1', total: 20, errors: 18 }))}`
   const service: Service = { ...SERVICE, UpdateStatus: { State: 'updating', Message } }
   assert.deepEqual(progressOf(service, [task('1', 'running')], NEW).failure, {
     reason: 'a new task fails: 18 of its last 20 responses through the ingress had a status from 500',
@@ -155,7 +155,7 @@ test('an update that waits for a task with HTTP errors fails with that task, tho
 test('the progress names the nodes whose fetch an update waits for', () => {
   const noteOf = (Message: string): string =>
     progressOf({ ...SERVICE, UpdateStatus: { State: 'updating', Message } }, [], NEW).note
-  assert.equal(noteOf(imageWaitMessage('h2')), 'update waits for h2 to fetch the image')
+  assert.equal(noteOf(`update waits ${waitForImage('h2').detail}`), 'update waits for h2 to fetch the image')
   assert.equal(noteOf('update in progress'), '')
 })
 

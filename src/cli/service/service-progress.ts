@@ -1,12 +1,5 @@
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
-import {
-  httpErrorsIn,
-  isPausedOnRequest,
-  isPlannedPause,
-  isWaitForImage,
-  isWaitForMonitor,
-  stallIn,
-} from '../../api/swarm/update-messages.ts'
+import { failureIn, waitIn } from '../../api/swarm/update-messages.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { hasText, captureText } from '../../client/error-text.ts'
 import { slotOf } from '../output/task-list.ts'
@@ -91,7 +84,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: St
     state === 'rollback_paused' && service.UpdateStatus?.StartedAt !== earlier.updateStatus?.StartedAt
   const isPaused = state.endsWith('paused') && isPausedOnRequest(message) && !isNewRollbackPaused
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
-  const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForMonitor(message) ? message : '')
+  const note = noteOf(live, last) || (['image', 'monitor'].includes(waitIn(message) ?? '') ? message : '')
   const isCompleted = isDone && done > 0 && live.length === 0
   const hasNoTask = wanted === 0 && done === 0 && needsNodes(service)
   const common = {
@@ -129,13 +122,14 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   const taskRef = last?.ID === undefined ? {} : { taskId: last.ID }
   const { State: state = '', Message: message } = service.UpdateStatus ?? {}
   const stopReason = isPaused ? undefined : STOP_REASONS[state ?? '']
-  const errors = httpErrorsIn(message ?? '')
-  const httpFailure = errors && { reason: `a new task fails: ${errors.counts}`, afterMs: 0, taskId: errors.taskId }
+  const stored = failureIn(message ?? '')
+  const errors = stored?.kind === 'http-errors' ? stored : undefined
+  const httpFailure = errors && { reason: `a new task fails: ${errors.detail}`, afterMs: 0, taskId: errors.taskId }
   const cause = lastText || service.Rollout?.Reason || (message ?? '')
   if (stopReason !== undefined && !isOldRollback(service.UpdateStatus, before))
     return httpFailure === undefined
       ? {
-          reason: `${stopReason}: ${stallIn(message ?? '')?.reason ?? cause}`,
+          reason: `${stopReason}: ${stored?.kind === 'no-progress' ? stored.detail : cause}`,
           afterMs: 0,
           isFinal: true,
           ...taskRef,
@@ -164,7 +158,7 @@ function failureOf(service: Service, situation: FailureInputs): ServiceFailure |
   const unplaced = live.find(task => hasText(task.Status?.Err ?? '', 'noSuitableNode'))
   // An unschedulable task is no failure while the update keeps the last old task, which stops once the new version has
   // proved healthy.
-  if (unplaced === undefined || isWaitForMonitor(message ?? '')) return undefined
+  if (unplaced === undefined || waitIn(message ?? '') === 'monitor') return undefined
   return { reason: unschedulableText(unplaced), afterMs: UNSCHEDULABLE_GRACE_MS, isFinal: false }
 }
 
@@ -240,7 +234,7 @@ function isOldRollback(status: Service['UpdateStatus'], before: Service['UpdateS
  * user ran `service pause`, so that scripts stop.
  */
 export function heldStatus(services: readonly Service[]): 0 | 1 {
-  return services.every(({ UpdateStatus }) => isPlannedPause(UpdateStatus?.Message ?? '')) ? 0 : 1
+  return services.every(({ UpdateStatus }) => waitIn(UpdateStatus?.Message ?? '') === 'approval') ? 0 : 1
 }
 
 /** Tells the user how to resume or roll back updates that are paused on request. */
@@ -259,6 +253,10 @@ export function pauseAdvice({ Spec, UpdateStatus }: Service): string {
     `\n  to go on anyway:  shoal service resume ${Spec?.Name ?? ''}` +
     `\n  to go back:       shoal service rollback --last-good ${Spec?.Name ?? ''}`
   )
+}
+
+function isPausedOnRequest(message: string): boolean {
+  return ['approval', 'user'].includes(waitIn(message) ?? '')
 }
 
 function unschedulableText(task: Task): string {

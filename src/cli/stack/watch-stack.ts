@@ -7,7 +7,7 @@ import { updateLabelsOf } from '../../api/swarm/labels/update-labels.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { jobsAmong, jobsRequiredBy, runningJobs } from '../../api/engine/stack-jobs.ts'
 import { WARNING_PREFIX } from '../../api/swarm/task-state.ts'
-import { isWaitForMonitor } from '../../api/swarm/update-messages.ts'
+import { waitIn } from '../../api/swarm/update-messages.ts'
 import { poll } from '../../base/async/poll.ts'
 import { humanDuration } from '../../base/duration.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -130,7 +130,7 @@ export async function watchStack(
       printTaskWarnings(context, services, tasks)
       return reportPausedUpdates(context, stack, services, all)
     }
-    const isBusy = all.some(({ note }) => isWaitForMonitor(note)) || runningJobs(allStackServices, tasks).length > 0
+    const isBusy = all.some(({ note }) => waitIn(note) === 'monitor') || runningJobs(allStackServices, tasks).length > 0
     const stalledMs = stall.check(tasks, isBusy, nowMs)
     const pendingService = all.find(service => !isDoneOrHeld(service))
     if (pendingService !== undefined && stalledMs > stallTimeoutMs([...services, ...deployment.before])) {

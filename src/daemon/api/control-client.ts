@@ -102,7 +102,7 @@ export function createControlBackend(parts: ControlBackendParts, deployer?: Depl
     }
   }
   const list = async (
-    request: Pick<ListObjectsRequest, 'kind' | 'withStatuses'>,
+    request: Pick<ListObjectsRequest, 'kind' | 'withStatuses' | 'withVerdicts'>,
     filters: Filters,
     signal: AbortSignal | undefined,
   ): Promise<ListObjectsResponse> =>
@@ -128,8 +128,8 @@ export function createControlBackend(parts: ControlBackendParts, deployer?: Depl
       }),
     list: async (kind, filters, signal) =>
       (await list({ kind }, filters, signal)).objects.map(object => objectOf(kind, object)),
-    listWithStatuses: async (filters, signal) => {
-      const { objects, statuses } = await list({ kind: 'service', withStatuses: true }, filters, signal)
+    listWithStatuses: async (filters, signal, withVerdicts) => {
+      const { objects, statuses } = await list({ kind: 'service', withStatuses: true, withVerdicts }, filters, signal)
       const services = objects.map(object => objectOf('service', object))
       // During an upgrade the leader may be of a build that lists no statuses.
       const isComplete = statuses.length === services.length

@@ -32,8 +32,8 @@ export function deployerControl(control: ControlBackend, scope: StackScope): Con
       return object
     },
     list: async (kind, filters, signal) => visible(kind, await control.list(kind, filters, signal)),
-    listWithStatuses: async (filters, signal) => {
-      const all = await control.listWithStatuses(filters, signal)
+    listWithStatuses: async (filters, signal, withVerdicts) => {
+      const all = await control.listWithStatuses(filters, signal, withVerdicts)
       const services = visible('service', all.services)
       const ids = new Set(services.map(({ id }) => id))
       return { services, statuses: all.statuses.filter(({ serviceId }) => ids.has(serviceId)) }

@@ -4,6 +4,7 @@ import type { Endpoint, JobStatus, Outcome, Service, UpdateState, UpdateStatus }
 import { make } from '../../api/codec/codec.ts'
 import { restartPolicyOf } from '../../api/swarm/defaults.ts'
 import { isJobMode, serviceMode } from '../../api/swarm/task-state.ts'
+import { shownMessage, waitOf } from '../../api/swarm/update-messages.ts'
 import { metaToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'
 import { insertDefaults } from './service-defaults.ts'
@@ -46,15 +47,24 @@ export function serviceToJson(service: Service, view: ServiceView = {}): Service
             ...(view.withRollout === true && { VacantNodes: view.status.vacantNodeIds }),
           },
     JobStatus: jobStatusToJson(service.jobStatus),
-    ...(view.withRollout === true && { Rollout: outcomeToJson(service.rollout) }),
+    ...(view.withRollout === true && {
+      Rollout: outcomeToJson(service.rollout),
+      Verdict: verdictToJson(service, view.status),
+    }),
   }
 }
 
 export function outcomeToJson(outcome: Outcome | undefined): RolloutOutcome | undefined {
   if (outcome === undefined || outcome.isProvisional) return undefined
-  const { state, startedAtMs, endedAtMs, reason, service, taskId } = outcome
+  const { state, startedAtMs, endedAtMs, reason, service, taskId, cause, remedy } = outcome
   const end = { EndedAt: timeText(endedAtMs), Reason: some(reason), Service: some(service), TaskID: some(taskId) }
-  return { State: state, StartedAt: timeText(startedAtMs), ...(state !== 'running' && end) }
+  const blame = state === 'failed' && { Cause: cause, Remedy: remedy }
+  return { State: state, StartedAt: timeText(startedAtMs), ...(state !== 'running' && end), ...blame }
+}
+
+function verdictToJson({ updateStatus }: Service, status: ServiceStatus | undefined): ServiceJson['Verdict'] {
+  const verdict = outcomeToJson(status?.verdict)
+  return verdict && { ...verdict, Wait: waitOf(updateStatus) }
 }
 
 /** The update state in Docker's words; undefined without an update. */
@@ -83,7 +93,7 @@ function updateStatusToJson(status: UpdateStatus | undefined): UpdateStatusJson 
     State: UPDATE_STATES[status.state],
     StartedAt: optionalTime(status.startedAtMs),
     CompletedAt: optionalTime(status.completedAtMs),
-    Message: some(status.message),
+    Message: some(shownMessage(status)),
   }
 }
 

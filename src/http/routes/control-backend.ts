@@ -118,6 +118,7 @@ export interface ControlBackend {
   listWithStatuses(
     filters: Filters,
     signal?: AbortSignal,
+    withVerdicts?: boolean,
   ): Promise<{ readonly services: readonly Service[]; readonly statuses: readonly ServiceStatus[] }>
   create<K extends CreatableKind>(
     kind: K,

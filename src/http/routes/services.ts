@@ -59,11 +59,12 @@ async function list(
   const filters = parseFilters(query.text('filters'), ['id', 'label', 'mode', 'name', 'runtime'])
   if (!query.flag('status') || !isAtLeast(version, 41))
     return array(await control(backend.list('service', filters, signal)), service => serviceToJson(service))
-  const { services, statuses } = await control(backend.listWithStatuses(filters, signal))
+  const withRollout = query.flag('rollout')
+  const { services, statuses } = await control(backend.listWithStatuses(filters, signal, withRollout))
   const byId = new Map(statuses.map(status => [status.serviceId, status]))
   return array(services, service =>
     serviceToJson(service, {
-      withRollout: query.flag('rollout'),
+      withRollout,
       status: byId.get(service.id) ?? make('ServiceStatus', { serviceId: service.id }),
     }),
   )

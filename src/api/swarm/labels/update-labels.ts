@@ -5,10 +5,10 @@ import { invalidSpec } from '../validate-annotations.ts'
 
 const PREFIX = 'shoal.update.'
 export const PAUSE_AFTER_LABEL = `${PREFIX}pause-after`
-const CHECK_RESPONSES_LABEL = `${PREFIX}check-responses`
-const WARM_UP_LABEL = `${PREFIX}warm-up`
+export const CHECK_RESPONSES_LABEL = `${PREFIX}check-responses`
+export const WARM_UP_LABEL = `${PREFIX}warm-up`
 export const LISTEN_TIMEOUT_LABEL = `${PREFIX}listen-timeout`
-const PROGRESS_TIMEOUT_LABEL = `${PREFIX}progress-timeout`
+export const PROGRESS_TIMEOUT_LABEL = `${PREFIX}progress-timeout`
 const KNOWN = [
   PAUSE_AFTER_LABEL,
   CHECK_RESPONSES_LABEL,
