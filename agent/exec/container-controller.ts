@@ -19,7 +19,6 @@ import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
-import type { ReadActivity } from '../engine/container/process-activity.ts'
 import { readContainerLogs } from './container-logs.ts'
 import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
@@ -27,10 +26,12 @@ import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions
 import { failedCheckOutput } from './health-output.ts'
 import { awaitInitialization, type Initialization } from './initialization.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
+import { awaitOpening, isOpening } from './opening.ts'
 import { awaitPorts, notListening, PortCheck, type PortProbe } from './port-check.ts'
 import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
 import { taskSecrets, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
+import { NO_WORK, type Watched, type WorkProbes } from './work-watch.ts'
 import type { VolumeGate } from './feature-hooks.ts'
 import type { StartLimiter } from '../engine/start-limiter.ts'
 
@@ -52,7 +53,7 @@ export interface ContainerSurroundings {
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe | undefined
   /** Absent: no task is seen to work on its data. */
-  readonly readActivity?: ReadActivity | undefined
+  readonly work?: WorkProbes | undefined
   /** Shared by all tasks of this node. */
   readonly turns: StartLimiter
   /** Shared too; by a task's slot and sticky volumes. */
@@ -134,7 +135,9 @@ export class ContainerController implements Controller {
   }
 
   async wait(signal: AbortSignal, clients: TaskClients): Promise<void> {
-    const { Id: id = this.#name } = await this.#require()
+    const container = await this.#require()
+    const id = container.Id ?? this.#name
+    using _opening = this.#reportOpening(container, clients)
     for (;;) {
       const verdict = await waitForVerdict(this.#around.engine, id, ['unhealthy', 'ended'], signal)
       if (verdict === 'unhealthy') {
@@ -183,6 +186,7 @@ export class ContainerController implements Controller {
       state?.Running === true ? (anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning) : undefined
     const database = serverIn(container, this.#task.spec?.container)?.name
     return {
+      ...(state?.Running === true && (await isOpening(this.#watched, container)) && { isOpening: true }),
       ...(database !== undefined && { database }),
       ...(warning !== undefined && { warning }),
       ...(this.#healthOutput !== undefined && { healthOutput: this.#healthOutput }),
@@ -211,6 +215,11 @@ export class ContainerController implements Controller {
 
   get #gate(): VolumeGate | undefined {
     return this.#task.volumes === undefined ? undefined : this.#around.volumes
+  }
+
+  get #watched(): Watched {
+    const { ports, clock, work: probes = NO_WORK } = this.#around
+    return { task: this.#task, probes, clock, readSockets: async pid => ports?.sockets(pid) ?? NO_SOCKETS }
   }
 
   get #name(): string {
@@ -412,7 +421,7 @@ export class ContainerController implements Controller {
    * @throws `task-not-listening` for an update's task, which has been healthy by then
    */
   async #awaitInitialization(id: string, clients: TaskClients, signal: AbortSignal): Promise<Verdict> {
-    const { ports, clock, secrets, readActivity = async () => new Map() } = this.#around
+    const { secrets } = this.#around
     const check = this.#portCheck()
     let reported: boolean | undefined
     const report: Initialization['report'] = async ({ initializing, closed }, container) => {
@@ -435,15 +444,28 @@ export class ContainerController implements Controller {
     }
     const verdict = await awaitInitialization(
       {
-        ...{ task: this.#task, readActivity, report, clock },
+        ...this.#watched,
+        report,
         inspect: () => this.#require(),
         closedPorts: async container => check?.closed(container, signal),
-        readSockets: async pid => ports?.sockets(pid) ?? NO_SOCKETS,
       },
       signal,
     )
     this.#healthOutput = undefined
     return verdict
+  }
+
+  /** Tells the managers when a container that was reported as opening no longer is. */
+  #reportOpening(container: ContainerInspectResponse, clients: TaskClients): Disposable {
+    const ended = new AbortController()
+    const report = async (): Promise<void> => {
+      await awaitOpening(this.#watched, container, ended.signal)
+      if (!ended.signal.aborted) await clients.reportStart?.({ isOpening: undefined })
+    }
+    report().catch((err: unknown) => {
+      if (!ended.signal.aborted) this.#around.logger.debug('cannot report that a task listens', { err })
+    })
+    return { [Symbol.dispose]: () => ended.abort() }
   }
 
   async #failUnhealthy(id: string): Promise<never> {

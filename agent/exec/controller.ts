@@ -49,7 +49,7 @@ export interface TaskClients {
   settled(state: 'reachable' | 'withdrawn', signal: AbortSignal): Promise<void>
 }
 
-export type StartReport = Partial<Pick<TaskStatus, 'healthOutput' | 'initializing' | 'message' | 'err'>>
+export type StartReport = Partial<Pick<TaskStatus, 'healthOutput' | 'initializing' | 'isOpening' | 'message' | 'err'>>
 
 export interface Observation {
   readonly container?: ContainerStatus
@@ -60,6 +60,8 @@ export interface Observation {
   readonly healthOutput?: string
   /** The database server that its container runs. */
   readonly database?: string
+  /** It runs, but does not listen yet. */
+  readonly isOpening?: boolean
 }
 
 export interface TaskLogOptions {

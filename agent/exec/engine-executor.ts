@@ -7,7 +7,6 @@ import type { Engine } from '../engine/engine.ts'
 import { AttachmentController } from './attachment-controller.ts'
 import type { PortProbe } from './port-check.ts'
 import { ContainerController } from './container-controller.ts'
-import type { ReadActivity } from '../engine/container/process-activity.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 import type { Dependency, DependencyRef, Executor } from './executor.ts'
@@ -18,6 +17,7 @@ import type { TaskImages } from './pull-image.ts'
 import { SidecarController } from './sidecar-controller.ts'
 import type { TaskFileStore } from './task-files.ts'
 import { StartLimiter } from '../engine/start-limiter.ts'
+import type { WorkProbes } from './work-watch.ts'
 
 export interface EngineExecutorOptions {
   readonly engine: Engine
@@ -35,7 +35,7 @@ export interface EngineExecutorOptions {
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe
   /** Absent: no task is seen to work on its data. */
-  readonly readActivity?: ReadActivity
+  readonly work?: WorkProbes
   /** Adds steps to a container's controller, such as mounting cluster volumes. */
   readonly wrapController?: (task: Task, controller: Controller) => Controller
   readonly clock: Clock
@@ -87,7 +87,7 @@ export class EngineExecutor implements Executor {
       turns: this.#turns,
       volumeStarts: this.#volumeStarts,
       stopping: this.#stopping,
-      readActivity: this.#options.readActivity,
+      work: this.#options.work,
       volumes: this.#options.volumes,
       ports: this.#options.ports,
       node: () => this.#node,

@@ -21,6 +21,13 @@ interface Server {
   readonly listens?: string
   readonly isConnected?: boolean
   readonly bytesPerSecond?: number
+  /** What those bytes go to. By default, its data. */
+  readonly writes?: 'logs'
+  /** The bytes are those of children that exit again and again. */
+  readonly isSupervisor?: boolean
+  readonly trafficPerSecond?: number
+  /** Until which second it keeps a processor busy. */
+  readonly computesUntil?: number
   readonly health?: 'none' | 'starting' | 'healthy' | 'unhealthy'
   /** It publishes a port that stays closed. */
   readonly closedPort?: number
@@ -63,7 +70,15 @@ async function start(server: Server): Promise<string> {
           ? undefined
           : { ports: [server.closedPort], listeners: listeners(), timeoutMs: 120_000, areRequired: true },
       readSockets: async () => ({ listeners: listeners(), isConnected: server.isConnected === true }),
-      readActivity: async () => new Map([[1, { disk: seconds() * bytesPerSecond, all: 0, command: process }]]),
+      probes: {
+        activity: async () => {
+          const [disk, cpuMs] = [seconds() * bytesPerSecond, Math.min(seconds(), server.computesUntil ?? 0) * 1000]
+          const childFaults = server.isSupervisor === true ? seconds() : 0
+          return new Map([[1, { disk, diskRead: 0, all: 0, cpuMs, childFaults, command: process }]])
+        },
+        traffic: async () => seconds() * (server.trafficPerSecond ?? 0),
+        hasChangedData: async () => server.writes !== 'logs',
+      },
       report: async ({ initializing }) =>
         note({ true: 'working', false: 'overdue', undefined: 'waiting' }[`${initializing}`]),
       clock,
@@ -89,7 +104,24 @@ test('a start period holds the idle deadline off', async () => {
 test('work on data has no deadline, in a volume or in another server', async () => {
   for (const server of [{ bytesPerSecond: 10 }, { listens: '0.0.0.0', bytesPerSecond: 1e6 }])
     assert.equal(await start(server), 'working 0, healthy 700')
-  assert.match(await start({ hasData: false, isConnected: true, bytesPerSecond: 1e6 }), /working 0, healthy 700$/)
+  assert.match(await start({ hasData: false, isConnected: true, bytesPerSecond: 1e6 }), /working 30, healthy 700$/)
+  assert.match(await start({ hasData: false, isConnected: true, trafficPerSecond: 12e6 }), /working 0, healthy 700$/)
+  assert.equal(await start({ isSupervisor: true, bytesPerSecond: 10 }), 'working 0, healthy 700')
+})
+
+test('a log in a volume is no work, and a crash loop under a supervisor is no work on data', async () => {
+  for (const isSupervisor of [false, true])
+    assert.equal(
+      await start({ isSupervisor, writes: 'logs', bytesPerSecond: 4096 }),
+      'working 0, overdue 60, healthy 700',
+    )
+  const heavy = { isSupervisor: true, writes: 'logs', bytesPerSecond: 1e6 } as const
+  assert.equal(await start(heavy), 'working 0, waiting 60, healthy 700')
+})
+
+test('an unhealthy container that computes gets the listen timeout', async () => {
+  assert.equal(await start({ hasData: false, computesUntil: 700 }), 'waiting 0, overdue 120, healthy 700')
+  assert.equal(await start({ hasData: false, computesUntil: 20 }), 'waiting 0, overdue 80, healthy 700')
 })
 
 test('the progress timeout applies to a wait for another server, and to work without data', async () => {
@@ -155,6 +187,10 @@ test("a recovery and a new replica's import are not ended while they work, and m
   assert.equal(await start({ ...RESTART, hasData: true, bytesPerSecond: 20_000 }), 'working 0, healthy 700')
 })
 
-test('a restart that only logs to its volume is ended after the progress timeout', async () => {
+test('a restart that only logs to its volume is ended, and one that writes as little after the progress timeout', async () => {
+  assert.equal(
+    await start({ ...RESTART, hasData: true, bytesPerSecond: 10, writes: 'logs' }),
+    'working 0, unhealthy 60',
+  )
   assert.match(await start({ ...RESTART, hasData: true, bytesPerSecond: 10 }), /^working 0, unhealthy 6[56]0$/)
 })

@@ -7,38 +7,27 @@ import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.
 import type { Task } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import { isStatefulReplica } from '../../src/api/swarm/volume/data-mounts.ts'
-import type { Clock } from '../../src/base/clock.ts'
 import { serverIn } from '../engine/container/database-guard.ts'
-import type { Activity, ReadActivity } from '../engine/container/process-activity.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
-import { isLoopback, type TcpSockets } from '../engine/container/tcp-sockets.ts'
+import { isLoopback } from '../engine/container/tcp-sockets.ts'
 import { verdictOf, type Verdict } from './container-health.ts'
 import { exposedPorts, isOnLoopback, lookIntervalMs, type ClosedPorts } from './port-check.ts'
+import { IDLE_MS, WorkWatch, type Watched } from './work-watch.ts'
 
-/** Interval of activity samples. Also delays the first report, so that a quick start costs the managers no write. */
-const SAMPLE_MS = 2_000
-/** How long an unhealthy container may be idle. */
-const IDLE_MS = 60_000
-/** How long it may be idle in a version that has run well. Each hung start doubles it, so that a slow one ends too. */
+/** How long a start may be idle in a version that has run well. Each hung start doubles it, so that a slow one ends too. */
 const HANG_MS = 30_000
 /** The share of the listen timeout for a server that has its port on loopback, and so is hardly still starting. */
 const LOOPBACK_SHARE = 1 / 4
-/** I/O bytes per sample from which a server counts as busy: more than serving and logging a health check takes. */
-const BUSY_BYTES = { disk: 2 ** 19, all: 2 ** 23 }
 /** Disk bytes per sample that a few lines in a log file may take. */
 const LOG_BYTES_MAX = 2 ** 15
 /** The scripts of the official images and of Bitnami's, which create the data with a temporary server. */
 const SETUP_SCRIPT = /^\S*sh \S*(docker-entrypoint|\/setup)\.sh /
 
-export interface Initialization {
-  readonly task: Task
+export interface Initialization extends Watched {
   readonly inspect: () => Promise<ContainerInspectResponse>
   readonly closedPorts: (container: ContainerInspectResponse) => Promise<ClosedPorts | undefined>
-  readonly readSockets: (pid: number) => Promise<TcpSockets>
-  readonly readActivity: ReadActivity
   /** Called after each sample. */
   readonly report: (progress: Progress, container: ContainerInspectResponse) => Promise<void>
-  readonly clock: Clock
 }
 
 export interface Progress {
@@ -67,7 +56,7 @@ export async function awaitInitialization(start: Initialization, signal: AbortSi
     if (obstacle === undefined) return 'healthy'
     if (waiting?.kind !== obstacle.kind) waiting = { kind: obstacle.kind, sinceMs: clock.monotonicMs() }
     const waitedMs = clock.monotonicMs() - waiting.sinceMs
-    if (isSampleDue) await work.sample(container)
+    if (isSampleDue) await work.sample(container, leastWork(task, container, work))
     if (isWaived(task, obstacle, waitedMs, work)) return 'healthy'
     if (!isSampleDue) continue
     const closed = 'closed' in obstacle ? obstacle.closed : undefined
@@ -104,7 +93,7 @@ function portObstacle(closed: ClosedPorts): Obstacle {
  * without `-h`, pass over its Unix socket: during its image's setup script, and whichever address it listens on.
  */
 async function databaseObstacle(
-  { task, readSockets, readActivity }: Initialization,
+  { task, readSockets, probes }: Initialization,
   container: ContainerInspectResponse,
 ): Promise<Obstacle | undefined> {
   const [ports, timeoutMs] = [exposedPorts(container), updateLabelsOf(task.serviceAnnotations).listenTimeoutMs]
@@ -112,7 +101,7 @@ async function databaseObstacle(
   if (serverIn(container, task.spec?.container) === undefined) return undefined
   const { listeners } = await readSockets(container.State?.Pid ?? 0)
   if (listeners.some(({ address }) => !isLoopback(address))) return undefined
-  const processes = [...(await readActivity(container.Id ?? '')).values()]
+  const processes = [...(await probes.activity(container.Id ?? '')).values()]
   if (processes.some(({ command }) => SETUP_SCRIPT.test(command))) return { kind: 'database-setup' }
   if (task.restart?.byUpdate === true && isOnLoopback({ ports, listeners }))
     return portObstacle({ ports, listeners, timeoutMs, areRequired: true })
@@ -140,10 +129,11 @@ function judge(
   // A connection explains idleness, as during a long SQL statement, but not that a server listens in the wrong place.
   const listensElsewhere = 'closed' in obstacle && obstacle.closed.listeners.length > 0
   const quietMs = listensElsewhere ? work.idleMs : Math.min(work.idleMs, work.unconnectedMs)
+  const idleMaxMs = Math.max(IDLE_MS, work.hasComputed ? updateLabelsOf(task.serviceAnnotations).listenTimeoutMs : 0)
   const isOverdue =
     'closed' in obstacle
       ? obstacle.closed.areRequired && Math.min(quietMs, waitedMs) >= obstacle.closed.timeoutMs
-      : verdictOf(container) === 'unhealthy' && quietMs >= IDLE_MS
+      : verdictOf(container) === 'unhealthy' && quietMs >= idleMaxMs
   if (isOverdue) return false
   return work.isOnData ? true : undefined
 }
@@ -173,71 +163,8 @@ function progressTimeoutMs(task: Task): number {
   return updateLabelsOf(task.serviceAnnotations).progressTimeoutMs || Infinity
 }
 
-/** Samples what a container's processes do. Its start counts as work. */
-class WorkWatch {
-  readonly #start: Initialization
-  readonly #beganMs: number
-  #activity: Activity = new Map()
-  #sampledAtMs: number
-  #busyAtMs: number
-  #connectedAtMs = -Infinity
-  #onDataAtMs: number
-
-  constructor(start: Initialization) {
-    this.#start = start
-    this.#beganMs = this.#sampledAtMs = this.#busyAtMs = start.clock.monotonicMs()
-    this.#onDataAtMs = isStatefulReplica(start.task) ? this.#busyAtMs : -Infinity
-  }
-
-  get isSampleDue(): boolean {
-    return this.#start.clock.monotonicMs() - this.#sampledAtMs >= SAMPLE_MS
-  }
-
-  get ageMs(): number {
-    return this.#sampledAtMs - this.#beganMs
-  }
-
-  get idleMs(): number {
-    return this.#sampledAtMs - this.#busyAtMs
-  }
-
-  /** The time since it last had a connection to another server. */
-  get unconnectedMs(): number {
-    return this.#sampledAtMs - this.#connectedAtMs
-  }
-
-  /** Whether it has lately been busy with data that outlasts it: in its own mounts, or in another server. */
-  get isOnData(): boolean {
-    return this.#sampledAtMs - this.#onDataAtMs < IDLE_MS
-  }
-
-  async sample(container: ContainerInspectResponse): Promise<void> {
-    const { Id = '', State } = container
-    const { task, clock, readSockets, readActivity } = this.#start
-    const [before, { listeners, isConnected }] = [this.#activity, await readSockets(State?.Pid ?? 0)]
-    this.#activity = await readActivity(Id)
-    const nowMs = (this.#sampledAtMs = clock.monotonicMs())
-    if (isConnected) this.#connectedAtMs = nowMs
-    // A server that listens also writes logs and statistics.
-    const diskBytes = listeners.length === 0 && isStatefulReplica(task) ? this.#leastWork(container) : BUSY_BYTES.disk
-    if (grown(before, this.#activity, 'all') < BUSY_BYTES.all && grown(before, this.#activity, 'disk') < diskBytes)
-      return
-    this.#busyAtMs = nowMs
-    if (isConnected || isStatefulReplica(task)) this.#onDataAtMs = nowMs
-  }
-
-  /** Any write to its data counts, until a restart is so late that a log of its retries is the likelier cause. */
-  #leastWork(container: ContainerInspectResponse): number {
-    const { task } = this.#start
-    const isLate = task.hungStarts !== undefined && this.ageMs >= progressTimeoutMs(task)
-    return isLate && !mayImportOrRecover(task, container) ? LOG_BYTES_MAX : 1
-  }
-}
-
-/**
- * Compares only processes that are in both samples, which excludes health checks. A parent's counters include its
- * exited children.
- */
-function grown(before: Activity, now: Activity, kind: keyof typeof BUSY_BYTES): number {
-  return [...now].reduce((sum, [pid, counters]) => sum + counters[kind] - (before.get(pid) ?? counters)[kind], 0)
+/** Any write to its data counts, until a restart is so late that a record of its retries is the likelier cause. */
+function leastWork(task: Task, container: ContainerInspectResponse, work: WorkWatch): number {
+  const isLate = task.hungStarts !== undefined && work.ageMs >= progressTimeoutMs(task)
+  return isLate && !mayImportOrRecover(task, container) ? LOG_BYTES_MAX : 1
 }

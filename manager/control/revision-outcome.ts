@@ -1,10 +1,11 @@
 /** Derives the outcome of a stack revision from the stored rollouts of its services, and what its addresses did. */
 import type { Outcome, Service, StackRevision } from '../../src/api/generated/objects.ts'
-import { addressFault } from '../../src/api/swarm/address-report.ts'
+import { addressFault, type AddressFault } from '../../src/api/swarm/address-report.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { ERRORS_REMEDY } from '../../src/api/swarm/trouble/start-remedy.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { isMigration } from '../start-order/condition.ts'
 import { isRestartDue } from '../start-order/start-order.ts'
@@ -40,7 +41,9 @@ export function judgeRevision(
   const { report } = revision.addressCheck ?? {}
   const fault = addressFault(report)
   if (fault === undefined) return { state: 'succeeded' }
-  if (report?.isFinal === true) return { state: 'failed', cause: 'address', ...fault }
+  const { service, reason, status } = fault
+  const remedy = status === undefined ? undefined : ERRORS_REMEDY
+  if (report?.isFinal === true) return { state: 'failed', cause: 'address', service, reason, remedy }
   // The requests are repeated only for a revision that has not ended.
   return { state: revision.outcome?.state === 'running' ? 'running' : 'succeeded' }
 }
@@ -53,8 +56,18 @@ export function blamedService(revision: StackRevision | undefined): string | und
 
 /** Whether only an address has failed the revision, and by no fault of its changes, so that a rollback cannot help. */
 export function hasFailedBlamelessly(revision: StackRevision): boolean {
-  const fault = addressFault(revision.addressCheck?.report)
-  return fault !== undefined && revision.outcome?.reason === fault.reason && blamedService(revision) === undefined
+  const fault = failedAddress(revision)
+  // An error is a fault only where the revision has caused it, perhaps in a service behind the one that answers.
+  return fault !== undefined && fault.status === undefined && blamedService(revision) === undefined
+}
+
+/** The fault of an address, if that is what has failed the revision. */
+export function failedAddress({ addressCheck, outcome }: StackRevision): AddressFault | undefined {
+  const fault = addressFault(addressCheck?.report)
+  // Versions up to 0.5.0 store no cause.
+  return (outcome?.cause === undefined ? outcome?.reason === fault?.reason : outcome.cause === 'address')
+    ? fault
+    : undefined
 }
 
 function failureOf(service: Service): Verdict {

@@ -122,7 +122,14 @@ function isSameSecret(a: Secret, b: Secret | undefined): boolean {
 }
 
 /** The fields of a task that agents do not act on. The status came from the agent. */
-const LEADERS_FIELDS: ReadonlySet<keyof Task> = new Set(['status', 'meta', 'restart', 'servingSinceMs', 'verdict'])
+const LEADERS_FIELDS: ReadonlySet<keyof Task> = new Set([
+  'status',
+  'meta',
+  'restart',
+  'servingSinceMs',
+  'verdict',
+  'isExcused',
+])
 
 /** Compares what the agent acts on. */
 export function isSameTask(a: Task, b: Task): boolean {

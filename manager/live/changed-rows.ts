@@ -8,10 +8,12 @@ import {
 import type { EventRow, NodeRow, RowChanges, TaskRow } from '../../src/api/dashboard/live.ts'
 import { nodeRow, serviceRow, taskRow } from '../../src/api/dashboard/rows.ts'
 import type { ManagerStatus, Node, Task } from '../../src/api/generated/objects.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import type { StoreChange, StoreChanges, StoreView } from '../store/object-store.ts'
+import { isCrash } from '../store/verdict.ts'
 import { hasFinished } from '../troubles/replica-count.ts'
 
 /** Rows that are converted in one turn of the event loop, and sent in one message. */
@@ -118,9 +120,17 @@ function taskRows(view: StoreView, tasks: readonly Task[]): TaskRow[] {
     .map(task => {
       const service = view.get('service', task.serviceId)
       if (service === undefined) return taskRow(task, false)
-      const hasExitedEarly = stateOf(task) === 'complete' && !hasRuns(service) && !hasFinished(view, service, task)
+      const hasExitedEarly =
+        stateOf(task) === 'complete' &&
+        !hasRuns(service) &&
+        !hasFinished(view, service, task) &&
+        (!isRestarted(task) || isCrash(service, task))
       return taskRow(task, !isTaskDirty(service, task, view.get('node', task.nodeId)), hasExitedEarly)
     })
+}
+
+function isRestarted({ spec }: Task): boolean {
+  return restartPolicyOf(spec?.restart).condition === 'any'
 }
 
 function* chunks<T>(all: readonly T[]): Iterable<readonly T[]> {

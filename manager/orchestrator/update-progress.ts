@@ -1,7 +1,7 @@
 /** How an update ends without exceeding its failure ratio: it completes, pauses as asked, or cannot go on. */
 import { hasUnfinishedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
 import { NS_PER_MS } from '../../src/api/swarm/defaults.ts'
-import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
+import { haveSameTasks, withProvenSpec } from '../../src/api/swarm/last-good.ts'
 import type { Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import {
   hasEndedByItself,
@@ -76,9 +76,8 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.
-  const { lastGood: _, ...proven } = plan.service
   const updateStatus = { ...status, state, message, wait: undefined, completedAtMs: plan.nowMs } as const
-  plan.updateService({ ...(slots.length > 0 ? proven : plan.service), updateStatus })
+  plan.updateService({ ...(slots.length > 0 ? withProvenSpec(plan.service) : plan.service), updateStatus })
 }
 
 /** Until when the end of one of the update's serving tasks would count as a failure. */
@@ -120,10 +119,11 @@ function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots:
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */
 export function acceptWithoutUpdate(plan: ServicePlan, slots: readonly WaitingSlot[]): void {
-  const { lastGood, ...service } = plan.service
-  if (lastGood === undefined || hasUnfinishedUpdate(service)) return
-  if (haveSameTasks(lastGood.spec, service.spec) || slots.some(slot => isSlotDone(plan, slot)))
-    plan.updateService(service)
+  const { service } = plan
+  const { lastGood } = service
+  if (lastGood === undefined || lastGood.isHeld === true || hasUnfinishedUpdate(service)) return
+  const isProven = lastGood.hasAddressFailed !== true && slots.some(slot => isSlotDone(plan, slot))
+  if (isProven || haveSameTasks(lastGood.spec, service.spec)) plan.updateService(withProvenSpec(service))
 }
 
 /**

@@ -1,23 +1,28 @@
 import type { ObserveAddressesRequest, ObserveAddressesResponse } from '../../src/api/generated/addresses.ts'
-import type { AddressReport, StackRevision } from '../../src/api/generated/objects.ts'
-import { ADDRESS_PATIENCE_MS, addressFault } from '../../src/api/swarm/address-report.ts'
+import type { AddressReport, ObservedAddress, StackRevision } from '../../src/api/generated/objects.ts'
+import { ADDRESS_PATIENCE_MS, addressFault, isServerError, meansNotYet } from '../../src/api/swarm/address-report.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
+import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { abortable } from '../../src/base/async/abort.ts'
 import { delayAfter } from '../../src/base/async/backoff.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { isSameData } from '../../src/base/same-data.ts'
+import { mayAwaitDependency } from '../start-order/starting-dependencies.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
 import { absentNodes } from './absent-nodes.ts'
-import { listAddresses, servicesNamed } from './list-addresses.ts'
+import { listAddresses, servicesNamed, type StackAddress } from './list-addresses.ts'
 import { observeAddresses, type AskNode } from './observe-addresses.ts'
 import { updateNewest } from './revisions.ts'
 
 const RETRY_BACKOFF = { baseMs: 100, maxMs: 2_000 }
 /** For a revision that has failed and stays in place. */
 const RECOVERY_BACKOFF = { baseMs: 10_000, maxMs: 300_000 }
+/** Later, the new version may answer already. */
+const BASELINE_AGE_MAX_MS = 1_000
 
 interface Deps {
   readonly store: ObjectStore
@@ -36,6 +41,8 @@ export class AddressObserver implements AsyncDisposable {
   readonly #routes = new ServiceRoutes()
   /** The keys of the revisions that are being observed. */
   readonly #observed = new Set<string>()
+  /** By stack: what its routes answered as its running revision began. A new leader does without. */
+  readonly #baselines = new Map<string, { readonly number: number; addresses: readonly ObservedAddress[] }>()
 
   constructor(deps: Deps) {
     this.#deps = deps
@@ -65,6 +72,7 @@ export class AddressObserver implements AsyncDisposable {
     const stacks =
       changes === 'all' ? view.list('stack') : changes.flatMap(each => (each.kind === 'stack' ? [each.object] : []))
     for (const { id: name } of stacks) {
+      if (changes !== 'all') this.#takeBaseline(view, name)
       const key = dueRevision(view, name)?.key
       if (key === undefined || this.#observed.has(key)) continue
       this.#observed.add(key)
@@ -72,21 +80,45 @@ export class AddressObserver implements AsyncDisposable {
     }
   }
 
+  /** Asks the old version once more, so that a new one is not blamed for errors that began since the last check. */
+  #takeBaseline(view: StoreView, name: string): void {
+    const revisions = view.get('stack', name)?.revisions ?? []
+    const revision = revisions.at(-1)
+    if (revision?.outcome?.state !== 'running' || revisionCause(revision) !== 'deployment')
+      return void this.#baselines.delete(name)
+    const { number, addressCheck, createdAtMs } = revision
+    const isFresh = this.#deps.clock.nowMs() - createdAtMs < BASELINE_AGE_MAX_MS
+    if (!isFresh || revisions.length === 1 || this.#baselines.get(name)?.number === number) return
+    const services = servicesNamed(view, name, addressCheck?.services ?? [])
+    const routes = listAddresses(view, services, this.#routes).filter(({ isRoute }) => isRoute)
+    const baseline = { number, addresses: [] as readonly ObservedAddress[] }
+    this.#baselines.set(name, baseline)
+    if (routes.length > 0)
+      this.#group.run('observe the routes before a deployment', async signal => {
+        baseline.addresses = (await abortable(observeAddresses(routes, 0, this.#deps), signal)).addresses
+      })
+  }
+
   async #observe(name: string, key: string, signal: AbortSignal): Promise<void> {
     const { store, clock, logger } = this.#deps
-    const endMs = clock.monotonicMs() + ADDRESS_PATIENCE_MS
+    const beganMs = clock.monotonicMs()
     for (let turn = 0, recoveries = 0; ; turn++) {
       const view = store.view()
       const due = dueRevision(view, name)
       if (due?.key !== key) return void this.#observed.delete(key)
       const { services = [], report: stored } = due.revision.addressCheck ?? {}
-      const answered = answeredBefore(view, name, due.revision)
-      const addresses = listAddresses(view, servicesNamed(view, name, services), this.#routes).map(address =>
-        answered.has(`${address.service} ${address.key}`) ? { ...address, hasAnswered: true } : address,
+      const baseline = this.#baselines.get(name)
+      const compared = withHistory(
+        view,
+        name,
+        due.revision,
+        baseline?.number === due.revision.number ? baseline.addresses : [],
       )
+      const addresses = listAddresses(view, servicesNamed(view, name, services), this.#routes).map(compared)
       const seen = await abortable(observeAddresses(addresses, turn, this.#deps), signal)
       const hasFailed = stored?.isFinal === true
-      const report = { ...seen, isFinal: seen.isFinal || clock.monotonicMs() >= endMs }
+      const isLate = clock.monotonicMs() - beganMs >= patienceMs(view, seen, clock.nowMs())
+      const report = { ...seen, isFinal: seen.isFinal || isLate }
       if (hasFailed ? hasRecovered(stored, seen) : !isSameData(report, stored))
         await this.#store(name, key, report, signal).catch((err: unknown) =>
           logger.debug('failed to store the observed addresses', { stack: name, err }),
@@ -122,13 +154,47 @@ function dueRevision(
   return isDue ? { revision, key: `${name} ${number} ${createdAtMs} ${outcome?.state}` } : undefined
 }
 
-/** As "SERVICE KEY": the addresses that answered at the last success, of the services that `revision` has changed. */
-function answeredBefore(view: StoreView, name: string, { awaited }: StackRevision): ReadonlySet<string> {
+/**
+ * Adds to an address how it answered before the revision. The last successful check counts for the services that the
+ * revision has changed; the baseline is so recent that it counts for all.
+ */
+function withHistory(
+  view: StoreView,
+  name: string,
+  { awaited, addressCheck }: StackRevision,
+  baseline: readonly ObservedAddress[],
+): (address: StackAddress) => StackAddress {
   const last = view
     .get('stack', name)
-    ?.revisions.findLast(({ outcome, addressCheck }) => outcome?.state === 'succeeded' && addressCheck?.report)
-  const answered = (last?.addressCheck?.report?.addresses ?? []).filter(({ seen }) => seen?.state === 'answered')
-  return new Set(answered.flatMap(({ service, key }) => (awaited.includes(service) ? `${service} ${key}` : [])))
+    ?.revisions.findLast(each => each.outcome?.state === 'succeeded' && each.addressCheck?.report)
+  const keyOf = ({ service, key }: ObservedAddress): string => `${service} ${key}`
+  const byKey = (all: readonly ObservedAddress[]) => new Map(all.map(each => [keyOf(each), each.seen]))
+  const checked = byKey(
+    (last?.addressCheck?.report?.addresses ?? []).filter(({ service }) => awaited.includes(service)),
+  )
+  const recent = byKey(baseline.filter(({ seen }) => seen?.status !== undefined))
+  // The baseline ends with the revision, but one that has failed must go on comparing.
+  const stored = new Map((addressCheck?.report?.addresses ?? []).map(each => [keyOf(each), each.earlierStatus]))
+  return address => {
+    const earlier = recent.get(keyOf(address)) ?? checked.get(keyOf(address))
+    const earlierStatus = stored.get(keyOf(address)) ?? (isServerError(earlier) ? undefined : earlier?.status)
+    const { checksResponses } = updateLabelsOf(view.findByName('service', address.service)?.spec?.annotations)
+    return {
+      ...address,
+      ...(checked.get(keyOf(address))?.state === 'answered' && { hasAnswered: true }),
+      ...(checksResponses && { earlierStatus }),
+    }
+  }
+}
+
+/** How long a fault may last. Errors get the service's warm-up, and its listen timeout if it may still be starting. */
+function patienceMs(view: StoreView, report: AddressReport, nowMs: number): number {
+  const { service: name = '', status } = addressFault(report) ?? {}
+  const service = status === undefined ? undefined : view.findByName('service', name)
+  if (service === undefined) return ADDRESS_PATIENCE_MS
+  const { warmUpMs, listenTimeoutMs } = updateLabelsOf(service.spec?.annotations)
+  const mayBeStarting = meansNotYet(status) || mayAwaitDependency(view, service, nowMs)
+  return Math.max(ADDRESS_PATIENCE_MS, warmUpMs, mayBeStarting ? listenTimeoutMs : 0)
 }
 
 /** An address that can no longer be checked has not recovered. */

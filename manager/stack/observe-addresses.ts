@@ -1,7 +1,7 @@
 /** Has a few nodes send one request along each address, and merges what they saw. */
 import type { AddressSurvey } from '../../src/api/generated/addresses.ts'
 import type { AddressReport, Node, Observation, ObservedAddress } from '../../src/api/generated/objects.ts'
-import { addressFault, NO_NODE_RESPONDS } from '../../src/api/swarm/address-report.ts'
+import { addressFault, isServerError, NO_NODE_RESPONDS } from '../../src/api/swarm/address-report.ts'
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
 import { absenceOf, hostnameOf } from './absent-nodes.ts'
@@ -84,11 +84,20 @@ function nodesToAsk({ seen, nodes, isRoute }: StackAddress, turn: number): reado
 }
 
 function merge(address: StackAddress, replies: Replies): ObservedAddress {
-  const { service, key, isRoute, nodes } = address
-  const all = [...(replies.get(address)?.values() ?? [])]
+  const { service, key, isRoute, nodes, hasAnswered, earlierStatus } = address
+  const all = [...(replies.get(address)?.values() ?? [])].sort(
+    (a, b) => Number(isServerError(a)) - Number(isServerError(b)),
+  )
   const best = address.seen ?? PRECEDENCE.flatMap(state => all.filter(each => each.state === state))[0]
   if (best !== undefined && best.state !== 'unserved')
-    return { service, key, isRoute, seen: best, ...(address.hasAnswered === true && { hasAnswered: true }) }
+    return {
+      service,
+      key,
+      isRoute,
+      seen: best,
+      ...(hasAnswered && { hasAnswered }),
+      ...(earlierStatus && { earlierStatus }),
+    }
   // A proxy outlives its daemon, so one that cannot be asked may well serve.
   const unknown = nodes.filter(node => !(isRoute && hasFailedProxy(node)) && (best === undefined || !canBeAsked(node)))
   // The causes are in `proxyFaults`.

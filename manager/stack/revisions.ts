@@ -1,6 +1,6 @@
 /** Adds revisions to a stack: for deployments, and for what Docker's clients have changed. */
-import type { Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
-import { IMAGE_UPDATES, NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
+import type { AddressCheck, Service, Stack, StackRevision } from '../../src/api/generated/objects.ts'
+import { IMAGE_UPDATES, isComposeService, NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { contentInUse, hasSpecOf, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
 import { replacedRevision } from '../control/revision-outcome.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
@@ -51,6 +51,7 @@ export function addRevision(
     // A rotation leaves the stack at its commit.
     ...(rotation.isRotation && note.cause === 'outside-change' && { file: last?.file ?? '', commit: last?.commit }),
     ...contentInUse(tx, name),
+    addressCheck: note.addressCheck ?? inheritedCheck(tx, name, note, last),
     number: (last?.number ?? 0) + 1,
     createdAtMs: nowMs,
     origin: note.origin ?? (inheritedOrigin && { ...inheritedOrigin, person: '' }),
@@ -63,6 +64,20 @@ export function addRevision(
     'stack',
     trimmed({ ...stack, revisions: [...stack.revisions.slice(0, -1), ...(last ? [last] : []), revision] }),
   )
+}
+
+/** Whoever changes the services of `shoal up`, their addresses are checked again. Docker's own services have no check. */
+function inheritedCheck(
+  view: StoreView,
+  name: string,
+  { awaited }: RevisionNote,
+  last: StackRevision | undefined,
+): AddressCheck | undefined {
+  const names = new Set([...awaited, ...(last?.addressCheck?.services ?? [])])
+  const services = stackObjects(view, name).services.filter(
+    service => isComposeService(service.spec?.annotations) && names.has(nameOf(service)),
+  )
+  return services.length === 0 ? undefined : { services: services.map(nameOf), isDue: false }
 }
 
 /** Drops the oldest revision that a rollback would not need. */

@@ -1,16 +1,25 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { AddressCheck, Service, Stack, StackRevision, Task } from '../../src/api/generated/objects.ts'
+import { isServerError, meansNotYet } from '../../src/api/swarm/address-report.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
-import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
+import { haveSameTasks, lastGoodOf, withFailedAddress, withProvenSpec } from '../../src/api/swarm/last-good.ts'
 import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
+import { dataMountsOf } from '../../src/api/swarm/volume/data-mounts.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { contentInUse, hasVersionOf, isSameRevision } from '../control/revision-content.ts'
-import { endedRevision, hasFailedBlamelessly, judgeRevision, withUpdatedUnproven } from '../control/revision-outcome.ts'
+import {
+  blamedService,
+  endedRevision,
+  failedAddress,
+  hasFailedBlamelessly,
+  judgeRevision,
+  withUpdatedUnproven,
+} from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
-import type { ObjectStore, StoreChange, StoreTx, StoreView } from '../store/object-store.ts'
+import type { ObjectStore, StoreChange, StoreTx, StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { revisionState, runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
@@ -108,7 +117,10 @@ export class StackReconciler implements Reconciler {
     // AddressObserver takes it from here, and stores a report.
     if (check !== undefined)
       return check.isDue ? NOTHING : withNewest(stack, { ...last, addressCheck: { ...check, isDue: true } })
-    if (verdict.state !== 'running') return withNewest(stack, endedRevision(view, last, verdict, nowMs))
+    if (verdict.state !== 'running') {
+      const ended = endedRevision(view, last, verdict, nowMs)
+      return { writes: [...withNewest(stack, ended).writes, ...lastGoodWrites(view, stack.id, ended)] }
+    }
     // Record no outside change, such as scaling, during a deployment: a new revision would cancel its rollback.
     return revisionCause(last) === 'outside-change' && last.onFailure === undefined ? undefined : NOTHING
   }
@@ -125,6 +137,9 @@ export class StackReconciler implements Reconciler {
     const { onFailure: { removesNewStack = false, deployerStacks = [] } = {}, ...withoutPolicy } = failed
     const giveUp = (rollbackNote?: string): Decision => withNewest(stack, { ...withoutPolicy, rollbackNote })
     if (hasFailedBlamelessly(failed)) return giveUp('a rollback cannot help')
+    const { service: slow = '', status } = failedAddress(failed) ?? {}
+    if (meansNotYet(status) && dataMountsOf(view.findByName('service', slow)?.spec?.task?.container).length > 0)
+      return giveUp(`${slow} may still be upgrading its data. To go back anyway: shoal stack rollback ${stack.id}`)
     const removes = removesNewStack && failed.number === 1
     if (!removes && rollbackTarget(stack) === undefined) return giveUp()
     // `docker stack rm` removes one service after another, and a rollback would bring them back.
@@ -149,6 +164,22 @@ export class StackReconciler implements Reconciler {
       ? withNewest(stack, { ...failed, rollbackNote: rehearsal.awaited })
       : { writes: [], wakeAtMs: nowMs + WAIT_POLL_MS }
   }
+}
+
+/** Stores on the services what the check of their addresses says of their versions, for rollbacks to read. */
+function lastGoodWrites(view: StoreView, name: string, ended: StackRevision): readonly StoreWrite[] {
+  const { services = [], report } = ended.addressCheck ?? {}
+  const blamed = failedAddress(ended) && blamedService(ended)
+  const hasAnswered = (service: Service): boolean =>
+    ended.outcome?.state === 'succeeded' &&
+    report?.addresses.some(
+      each => each.service === nameOf(service) && each.seen?.state !== 'unchecked' && !isServerError(each.seen),
+    ) === true
+  return servicesNamed(view, name, services).flatMap(service => {
+    const hasRecovered = service.lastGood?.hasAddressFailed === true && hasAnswered(service)
+    const object = nameOf(service) === blamed ? withFailedAddress(service) : hasRecovered && withProvenSpec(service)
+    return object ? ({ action: 'update', kind: 'service', object } as const) : []
+  })
 }
 
 /** The work that a rollback would cut short, as text that follows "waiting for". */
@@ -210,7 +241,7 @@ function write(object: Stack): Decision {
 function hasRelevantChange(service: Service, old: Service | undefined): boolean {
   const facts = (each: Service | undefined): unknown => [
     ...[each?.specVersion, each?.spec?.replicated, each?.updateStatus?.state],
-    ...[each?.rollout, each?.followedUntilMs, each?.lastGood === undefined],
+    ...[each?.rollout, each?.followedUntilMs, each && lastGoodOf(each) === undefined],
   ]
   return !isSameData(facts(service), facts(old))
 }

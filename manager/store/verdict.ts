@@ -77,7 +77,7 @@ export function isStalled(task: Task): boolean {
   return task.status?.initializing === false && stateOf(task) === 'starting' && isTaskDesired(task)
 }
 
-/** Whether the task has failed, or is always restarted and has exited with 0 before it had passed. */
+/** Whether the task has failed, or has exited with 0 before it had passed although it is always restarted. */
 export function isCrash(service: Service, task: Task): boolean {
   if (task.desiredState === 'remove') return false
   if (stateOf(task) !== 'complete') return hasFailedByItself(task)

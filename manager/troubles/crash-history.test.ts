@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import { CrashHistory, isLooping } from './crash-history.ts'
+import { CrashHistory, isLastingLoop } from './crash-history.ts'
 
 test('one crash does not revive a crash loop that has ended', () => {
   const history = new CrashHistory()
   const loopsAfterCrash = (atS: number): boolean => {
     history.record(make('Task', { serviceId: 's', slot: 1, status: { state: 'failed', appliedAtMs: atS * 1000 } }))
-    return isLooping(history.of('s')?.get('1') ?? assert.fail(), atS * 1000)
+    return isLastingLoop(history.of('s')?.get('1') ?? assert.fail(), atS * 1000)
   }
   assert.deepEqual([10, 30, 50, 250].map(loopsAfterCrash), [false, false, true, false])
 })

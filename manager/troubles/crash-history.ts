@@ -1,26 +1,22 @@
 import type { Task } from '../../src/api/generated/objects.ts'
-import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import { MINUTE_MS, SECOND_MS } from './finding.ts'
+import {
+  isCrashLoop,
+  LIFETIME_MAX_MS,
+  MIN_READY_MS,
+  withCrash,
+  type CrashSeries,
+} from '../../src/api/swarm/trouble/crash-loop.ts'
+import { crashOf } from '../store/verdict.ts'
+import { SECOND_MS } from './finding.ts'
 
-/** Longest task lifetime that still continues a series of crashes. */
-const LIFETIME_MAX_MS = 5 * MINUTE_MS
-const CRASHES_MIN = 3
-/** Minimum duration of a crash loop. Tasks often crash a few times while their database starts. */
-const SERIES_MIN_MS = 30 * SECOND_MS
-/** Minimum uptime that ends a crash loop. The task must also have lived twice as long as its predecessor. */
-const RECOVERY_UPTIME_MIN_MS = MINUTE_MS
-/** An exit with status 0 counts as a crash, not a periodic job, if run time and restart delay are within this limit. */
-const QUICK_EXIT_MS = 10 * SECOND_MS
+/** A crash loop is reported once it has lasted this long, since a service may await another that it does not name. */
+const REPORT_DELAY_MS = 30 * SECOND_MS
 
 /** The consecutive crashes of one replica slot. */
-export interface CrashSeries {
-  readonly count: number
-  readonly firstMs: number
+export interface SlotCrashes extends CrashSeries {
   readonly last: Task
-  /** How long the last task lived. */
-  readonly lifetimeMs: number
 }
 
 export function endedMs(task: Task): number {
@@ -41,20 +37,12 @@ export function hasFailed(task: Task): boolean {
   return state === 'failed' || state === 'rejected'
 }
 
-export function isCrash(task: Task): boolean {
-  if (task.serviceId === '' || task.desiredState === 'remove') return false
-  if (stateOf(task) !== 'complete') return hasFailed(task)
-  const { condition, delayMs } = restartPolicyOf(task.spec?.restart)
-  const isRestarted = condition === 'any' && task.jobIteration === undefined
-  return isRestarted && delayMs <= QUICK_EXIT_MS && endedMs(task) - startedMs(task) <= QUICK_EXIT_MS
-}
-
 /**
  * The recent crashes of each replica slot. The store keeps too few terminated tasks to detect a crash loop, and none
  * with a task history limit of 0.
  */
 export class CrashHistory {
-  readonly #services = new Map<string, Map<string, CrashSeries>>()
+  readonly #services = new Map<string, Map<string, SlotCrashes>>()
 
   get isEmpty(): boolean {
     return this.#services.size === 0
@@ -62,23 +50,18 @@ export class CrashHistory {
 
   /** Records a crashed task. Call in chronological order; duplicates are ignored. */
   record(task: Task): void {
-    const slots = this.#services.get(task.serviceId) ?? new Map<string, CrashSeries>()
+    const slots = this.#services.get(task.serviceId) ?? new Map<string, SlotCrashes>()
     this.#services.set(task.serviceId, slots)
-    const [slot, atMs] = [taskSlotText(task), endedMs(task)]
-    const before = slots.get(slot)
-    if (before !== undefined && atMs <= endedMs(before.last)) return
-    const lifetimeMs = before === undefined ? Infinity : Math.max(0, atMs - restartAtMs(before))
-    // Crashes of tasks created by an update do not count: repeated failed updates are not a crash loop.
-    const added = task.restart?.byUpdate === true ? 0 : 1
-    slots.set(
-      slot,
-      before !== undefined && lifetimeMs <= LIFETIME_MAX_MS && !hasRecovered(before, atMs)
-        ? { count: before.count + added, firstMs: before.firstMs, last: task, lifetimeMs }
-        : { count: 1, firstMs: atMs, last: task, lifetimeMs: 0 },
-    )
+    const before = slots.get(taskSlotText(task))
+    // The orchestrator excuses a crash only after it has been recorded.
+    const isNews =
+      before === undefined ||
+      endedMs(task) > endedMs(before.last) ||
+      (task.id === before.last.id && task.isExcused === true)
+    if (isNews) slots.set(taskSlotText(task), { ...withCrash(before, crashOf(task)), last: task })
   }
 
-  of(serviceId: string): ReadonlyMap<string, CrashSeries> | undefined {
+  of(serviceId: string): ReadonlyMap<string, SlotCrashes> | undefined {
     return this.#services.get(serviceId)
   }
 
@@ -87,32 +70,17 @@ export class CrashHistory {
     for (const serviceId of serviceIds) {
       const slots = this.#services.get(serviceId)
       if (slots === undefined) continue
-      for (const [slot, crashes] of slots) if (nowMs > restartAtMs(crashes) + 2 * LIFETIME_MAX_MS) slots.delete(slot)
+      for (const [slot, crashes] of slots) if (nowMs > crashes.restartAtMs + 2 * LIFETIME_MAX_MS) slots.delete(slot)
       if (slots.size === 0) this.#services.delete(serviceId)
     }
   }
 }
 
-export function isLooping(crashes: CrashSeries, nowMs: number): boolean {
-  const { count, firstMs, last } = crashes
-  if (count < CRASHES_MIN || endedMs(last) - firstMs < SERIES_MIN_MS) return false
-  return nowMs < recoveredAtMs(crashes)
-}
-
-/** Whether the series was a crash loop, and that has ended. One more crash must not revive it. */
-function hasRecovered(crashes: CrashSeries, nowMs: number): boolean {
-  return crashes.count >= CRASHES_MIN && nowMs >= recoveredAtMs(crashes)
-}
-
-function recoveredAtMs(crashes: CrashSeries): number {
-  return restartAtMs(crashes) + Math.max(RECOVERY_UPTIME_MIN_MS, 2 * crashes.lifetimeMs)
+export function isLastingLoop(crashes: SlotCrashes, nowMs: number): boolean {
+  return isCrashLoop(crashes, nowMs) && endedMs(crashes.last) - crashes.firstMs >= REPORT_DELAY_MS
 }
 
 /** Whether the slot's current task has clearly outlived its predecessor, although the crash loop is not over yet. */
-export function isRecovering(crashes: CrashSeries, nowMs: number): boolean {
-  return nowMs > restartAtMs(crashes) + QUICK_EXIT_MS + 2 * crashes.lifetimeMs
-}
-
-function restartAtMs({ last }: CrashSeries): number {
-  return endedMs(last) + restartPolicyOf(last.spec?.restart).delayMs
+export function isRecovering({ restartAtMs, lifetimeMs }: SlotCrashes, nowMs: number): boolean {
+  return nowMs > restartAtMs + MIN_READY_MS + 2 * lifetimeMs
 }

@@ -1,10 +1,6 @@
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
-import {
-  failuresOf,
-  hasManyFailures,
-  RESPONSE_COUNTS_MAX,
-  SHORTAGES_MAX,
-} from '../../src/api/swarm/trouble/host-troubles.ts'
+import { hasManyFailures } from '../../src/api/swarm/trouble/failing-requests.ts'
+import { failuresOf, RESPONSE_COUNTS_MAX, SHORTAGES_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { printableLine } from '../../src/base/text/printable.ts'
 

@@ -5,17 +5,13 @@ import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { MIN_READY_MS } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { onEligibleNodes } from '../store/eligible-nodes.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { endedMs, startedMs } from './crash-history.ts'
-import { MINUTE_MS, SECOND_MS, serviceSubject, type DetectionContext } from './finding.ts'
+import { MINUTE_MS, serviceSubject, type DetectionContext } from './finding.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
-/**
- * How long a restarted task must run before it counts as serving, like `minReadySeconds` in Kubernetes. Otherwise a
- * crash-looping replica would count intermittently.
- */
-const MIN_READY_MS = 10 * SECOND_MS
 /** Under `on-failure`, a task that ran longer than this counts as a long-running process, not a one-shot command. */
 const ONE_SHOT_MAX_MS = 5 * MINUTE_MS
 

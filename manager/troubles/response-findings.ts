@@ -4,14 +4,10 @@ import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { middlewareNames } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { ERROR_SHARE, hasManyFailures, UNANSWERED_SHARE } from '../../src/api/swarm/trouble/host-troubles.ts'
+import { doNearlyAllFail, doRequestsFail, hasManyFailures } from '../../src/api/swarm/trouble/failing-requests.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, repeatIfOpen, type Finding, type DetectionContext } from './finding.ts'
 import { serviceOutageIds } from './task-findings.ts'
 
-const ERRORS_MIN = 3
-/** Fewer unanswered requests may be those of impatient visitors, unless hardly any other request is answered. */
-const UNANSWERED_MIN = 5
-const NEARLY_ALL = 0.9
 /** Grace period for HTTP errors during an update. Stopping the only task first causes errors until the new one runs. */
 const UPDATE_GRACE_MS = 5 * MINUTE_MS
 
@@ -29,8 +25,8 @@ export function responseFindings(
     const causedBy = [troubleId('update-paused', service.id), ...serviceOutageIds(service.id)]
     // Keep an open trouble while there are no requests: lack of traffic does not prove recovery.
     if (total === 0) return repeatIfOpen(context, id).map(each => ({ ...each, causedBy, holdMs: 0 }))
-    if (!(context.open.has(id) ? hasManyFailures(count) : isFailing(count))) return []
-    const failNearlyAll = errors + unanswered >= total * NEARLY_ALL
+    if (!(context.open.has(id) ? hasManyFailures(count) : doRequestsFail(count))) return []
+    const failNearlyAll = doNearlyAllFail(count)
     // The grace period exceeds the nodes' sampling window, so that a single burst of errors is not reported.
     const graceMs = service.updateStatus?.state === 'updating' ? UPDATE_GRACE_MS : MINUTE_MS
     return [
@@ -47,14 +43,6 @@ export function responseFindings(
       },
     ]
   })
-}
-
-function isFailing({ total, errors, unanswered = 0 }: ResponseCount): boolean {
-  return (
-    errors >= Math.max(ERRORS_MIN, total * 2 * ERROR_SHARE) ||
-    unanswered >= Math.max(UNANSWERED_MIN, total * 2 * UNANSWERED_SHARE) ||
-    unanswered >= Math.max(ERRORS_MIN, total * NEARLY_ALL)
-  )
 }
 
 type Explanation = Pick<Finding, 'title' | 'figure' | 'cause' | 'remedy'>

@@ -14,7 +14,7 @@ import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-t
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { hasHung } from '../store/verdict.ts'
-import { endedMs, isLooping, isRecovering, lastEnded, type CrashSeries } from './crash-history.ts'
+import { endedMs, isLastingLoop, isRecovering, lastEnded, type SlotCrashes } from './crash-history.ts'
 import {
   HOUR_MS,
   MINUTE_MS,
@@ -44,10 +44,10 @@ export function serviceOutageIds(serviceId: string): readonly string[] {
 export function taskFindings(
   context: DetectionContext,
   summary: ServiceTaskSummary,
-  crashes: ReadonlyMap<string, CrashSeries> | undefined,
+  crashes: ReadonlyMap<string, SlotCrashes> | undefined,
 ): readonly Finding[] {
   const loops = [...(crashes ?? [])].flatMap(([slot, series]) =>
-    summary.retried.has(slot) && isLooping(series, context.nowMs) ? series : [],
+    summary.retried.has(slot) && isLastingLoop(series, context.nowMs) ? series : [],
   )
   // Jobs, and scheduled services whose tasks end, are judged by their runs.
   const failures = hasRuns(summary.service)
@@ -59,7 +59,7 @@ export function taskFindings(
 function crashLoop(
   context: DetectionContext,
   summary: ServiceTaskSummary,
-  loops: readonly CrashSeries[],
+  loops: readonly SlotCrashes[],
 ): readonly Finding[] {
   const { service, running } = summary
   const last = lastEnded(loops.map(series => series.last))
@@ -135,7 +135,7 @@ function stoppedTaskFindings(context: DetectionContext, summary: ServiceTaskSumm
 function failedRun(
   context: DetectionContext,
   summary: ServiceTaskSummary,
-  loops: readonly CrashSeries[],
+  loops: readonly SlotCrashes[],
 ): readonly Finding[] {
   const { service, abandoned, isActive } = summary
   const last = lastEnded([

@@ -7,9 +7,10 @@ import { openPortsNote } from '../../src/api/swarm/labels/closed-ports.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { readSlice } from '../store/follow-store.ts'
 import type { StoreCommit, StoreView } from '../store/object-store.ts'
+import { isCrash } from '../store/verdict.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
-import { CrashHistory, endedMs, isCrash, lastEnded } from './crash-history.ts'
+import { CrashHistory, endedMs, lastEnded } from './crash-history.ts'
 import { dataFindings } from './data-findings.ts'
 import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
 import { nodeFindings, restartNote, type ManagerReachability } from './node-findings.ts'
@@ -60,7 +61,9 @@ export class TroubleDetector {
       if (change.kind !== 'task' || this.#unread.has(change.object.serviceId)) continue
       const { object: task, old, action } = change
       this.#summaries.delete(task.serviceId)
-      if (action === 'update' && old !== undefined && isTaskLive(old) && isCrash(task)) this.#crashes.record(task)
+      const isNews = action === 'update' && old !== undefined && (isTaskLive(old) || old.isExcused !== task.isExcused)
+      const service = isNews && !isTaskLive(task) ? view.get('service', task.serviceId) : undefined
+      if (service !== undefined && isCrash(service, task)) this.#crashes.record(task)
     }
   }
 
@@ -68,7 +71,8 @@ export class TroubleDetector {
   catchUp(view: StoreView, nowMs: number): boolean {
     return readSlice(this.#unread, id => {
       const [service, tasks] = [view.get('service', id), view.tasksOfService(id)]
-      for (const task of tasks.filter(isCrash).sort((a, b) => endedMs(a) - endedMs(b))) this.#crashes.record(task)
+      const crashed = tasks.filter(task => service !== undefined && isCrash(service, task))
+      for (const task of crashed.sort((a, b) => endedMs(a) - endedMs(b))) this.#crashes.record(task)
       this.#crashes.prune(nowMs, [id])
       if (service !== undefined) this.#summaryOf(view, service)
       return tasks.length

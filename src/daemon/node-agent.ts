@@ -1,7 +1,8 @@
 import { cpus, hostname, machine, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { Agent } from '../../agent/agent.ts'
-import { readProcessActivity } from '../../agent/engine/container/process-activity.ts'
+import { hasChangedData } from '../../agent/engine/container/changed-data.ts'
+import { readProcessActivity, readTraffic } from '../../agent/engine/container/process-activity.ts'
 import { EngineExecutor } from '../../agent/exec/engine-executor.ts'
 import { nodeDescription } from '../../agent/exec/node-description.ts'
 import { offeredResources } from '../../agent/exec/offered-resources.ts'
@@ -141,9 +142,13 @@ async function createExecutor(deps: Deps, options: NodeAgentOptions, ingress: Ag
     ...{ engine, attachments, volumes, images, files, clock, logger },
     proxy: ingress.proxy,
     ports: ingress.ports,
-    readActivity: id => {
-      const cgroup = engine.cgroupOf(id)
-      return readProcessActivity(cgroup === undefined ? [] : deps.kernel.cgroups.pids(cgroup))
+    work: {
+      activity: id => {
+        const cgroup = engine.cgroupOf(id)
+        return readProcessActivity(cgroup === undefined ? [] : deps.kernel.cgroups.pids(cgroup))
+      },
+      traffic: readTraffic,
+      hasChangedData,
     },
     wrapController: (task, controller) => csi.wrapController(task, controller),
     describe: async () => csi.describe(await describeNode(deps, options, ingress, agent)),

@@ -367,10 +367,16 @@ export interface Outcome {
   readonly remedy?: string
 }
 
-/** The last spec of a service that ran well. Without a spec, none has. */
+/**
+ * The last spec of a service that ran well. Without a spec, none has.
+ * is_held: the present spec has run well, but the check of its addresses may yet need this. Read it with lastGoodOf().
+ * has_address_failed: the tasks of the present spec run, but their address has failed its check.
+ */
 export interface LastGood {
   readonly spec?: ServiceSpec
   readonly specVersion: number
+  readonly isHeld?: boolean
+  readonly hasAddressFailed?: boolean
 }
 
 /**
@@ -773,7 +779,7 @@ export interface Observation {
 /**
  * service: its name. key: the routeKey() of a route, or a published port as "8080/tcp".
  * has_answered: it did before the revision changed its service, so it is no spare port.
- * earlier_status: of its response then.
+ * earlier_status: of its response then, if that was no error; an error now fails the revision.
  */
 export interface ObservedAddress {
   readonly service: string

@@ -8925,6 +8925,18 @@ export const SCHEMA = {
        }
       },
       "LastGood": {
+       "oneofs": {
+        "_isHeld": {
+         "oneof": [
+          "isHeld"
+         ]
+        },
+        "_hasAddressFailed": {
+         "oneof": [
+          "hasAddressFailed"
+         ]
+        }
+       },
        "fields": {
         "spec": {
          "type": "ServiceSpec",
@@ -8933,6 +8945,20 @@ export const SCHEMA = {
         "specVersion": {
          "type": "uint64",
          "id": 2
+        },
+        "isHeld": {
+         "type": "bool",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "hasAddressFailed": {
+         "type": "bool",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -9,6 +9,7 @@ import type { LastGood, Service } from '../generated/objects.ts'
 import { orReason } from './labels/label-values.ts'
 import { plainTaskSpec } from './plain-task-spec.ts'
 import type { ServiceSpec } from '../generated/specs.ts'
+import { isComposeService } from './stack.ts'
 
 /**
  * The last good spec before the current one; undefined if the current spec has itself run well. A result without `spec`
@@ -16,10 +17,31 @@ import type { ServiceSpec } from '../generated/specs.ts'
  */
 export function lastGoodOf(service: Service): LastGood | undefined {
   const { lastGood, updateStatus, previousSpec, previousSpecVersion } = service
-  if (lastGood !== undefined) return lastGood
+  if (lastGood !== undefined && lastGood.isHeld !== true) return lastGood
   // Managers up to 0.2.0 do not store `lastGood`, so derive it from the update status.
   const isUnfinished = updateStatus?.state === 'updating' || updateStatus?.state === 'paused'
   return isUnfinished ? { ...(previousSpec && { spec: previousSpec }), specVersion: previousSpecVersion } : undefined
+}
+
+/**
+ * The service once the tasks of its spec have run well. The check of its addresses comes later, and withFailedAddress()
+ * then needs the last good spec, so that is held unless it is the previous one.
+ */
+export function withProvenSpec(service: Service): Service {
+  const { lastGood, ...proven } = service
+  const isNeeded = service.previousSpecFailed === true && isComposeService(service.spec?.annotations)
+  return lastGood === undefined || !isNeeded || !canReturnToLastGood(service)
+    ? proven
+    : { ...proven, lastGood: { spec: lastGood.spec, specVersion: lastGood.specVersion, isHeld: true } }
+}
+
+/** The service with the last good spec that its completed update has replaced; undefined if there is none. */
+export function withFailedAddress(service: Service): Service | undefined {
+  const { lastGood, updateStatus, previousSpec, previousSpecVersion, previousSpecFailed } = service
+  const { spec, specVersion = 0 } =
+    previousSpecFailed === true ? (lastGood ?? {}) : { spec: previousSpec, specVersion: previousSpecVersion }
+  if (updateStatus?.state !== 'completed' || spec === undefined || haveSameTasks(spec, service.spec)) return undefined
+  return { ...service, lastGood: { spec, specVersion, hasAddressFailed: true } }
 }
 
 /** Whether the service has a last good spec whose tasks differ from those of its present spec. */

@@ -1,5 +1,6 @@
 /** Reads what the cluster has observed along the addresses of a stack. */
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { ERRORS_REMEDY } from '../../api/swarm/trouble/start-remedy.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
   faultText,
@@ -19,7 +20,11 @@ export class AddressFailure extends ShoalError {
   readonly fault: NonNullable<AddressReportJson['Fault']>
 
   constructor(stack: string, fault: AddressFailure['fault'], warnings: readonly string[]) {
-    const remedy = `Check its port, its protocol, and that it listens on 0.0.0.0: shoal service logs ${fault.Service}`
+    const logs = `shoal service logs ${fault.Service}`
+    const remedy =
+      fault.Status === undefined
+        ? `Check its port, its protocol, and that it listens on 0.0.0.0: ${logs}`
+        : `See why: ${logs}\n${ERRORS_REMEDY}`
     const lines = [`${stack} is not up: ${faultText(fault)}`, ...(fault.Service === '' ? [] : [remedy]), ...warnings]
     super('failed-precondition', 'stack-failed', lines.join('\n'))
     this.fault = fault

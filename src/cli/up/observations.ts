@@ -132,7 +132,8 @@ export function observedText(seen: StackAddresses | undefined, service: string, 
   return address === undefined ? 'not checked' : textOf(address)
 }
 
-function textOf({ State, Note }: ObservedAddressJson): string | undefined {
+function textOf({ State, Note, Status = 0 }: ObservedAddressJson): string | undefined {
+  if (Status >= 500) return `answers ${Status}`
   switch (State) {
     case 'answered':
       return undefined

@@ -6,9 +6,9 @@ import { RESTART_TO_LOAD } from '../../api/swarm/swarm-state-error.ts'
 import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
+import { CRASHES_MIN } from '../../api/swarm/trouble/crash-loop.ts'
 import { MANAGER_RECOVERY_HINT } from '../../base/manager-recovery-hint.ts'
 
-const RESTARTS_MIN = 3
 /** Shorter runs count as a crash loop. A container that runs this long is restarted without a delay. */
 const SHORT_RUN_MS = 10_000
 /** The engine's backoff before the third restart in a row. A pause this long between runs indicates a crash loop. */
@@ -70,7 +70,7 @@ export async function restartLoops(
   for (const { Id = '' } of await containers.list({})) {
     // It may have been removed meanwhile.
     const { Name = '', State, RestartCount = 0 } = (await containers.inspect(Id).catch(() => undefined)) ?? {}
-    if (!State || RestartCount < RESTARTS_MIN) continue
+    if (!State || RestartCount < CRASHES_MIN) continue
     const [startedMs, endedMs] = [Date.parse(State.StartedAt ?? ''), Date.parse(State.FinishedAt ?? '')]
     const isLooping = State.Restarting
       ? endedMs - startedMs < SHORT_RUN_MS

@@ -75,10 +75,10 @@ test('a service that serves nothing is down, whatever the cause, and says why', 
 
 test('a crash loop is down also in the moments in which its task runs; a single restart is not', () => {
   const [first, second] = [task('failed', TASK_CURRENT, 20, EXIT_3), task('failed', TASK_CURRENT, 10, EXIT_3)]
-  const looping = [first, second, task('running', LIVE, 1)]
+  const looping = [task('failed', TASK_CURRENT, 30, EXIT_3), first, second, task('running', LIVE, 1)]
   const loop = trouble('crash-loop', 'service', 'web')
   assert.equal(health({}, looping, loop), 'down 0/1 keeps crashing: exited with status 3')
-  assert.equal(health({}, looping), 'down 0/1 restarted 2 times: exited with status 3')
+  assert.equal(health({}, looping), 'down 0/1 restarted 3 times: exited with status 3')
   const older = [40, 30].map(agoS => task('failed', TASK_CURRENT, agoS, EXIT_3))
   assert.match(health({}, [...older, task('running', LIVE, 20)], loop), /^degraded 1\/1 keeps crashing/)
   assert.equal(health({}, [second, task('running', LIVE, 1)]), 'degraded 1/1 restarted: exited with status 3')

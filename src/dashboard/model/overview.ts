@@ -1,18 +1,15 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import {
+  CRASHES_MIN,
+  LIFETIME_MAX_MS,
+  MIN_READY_MS,
+  recoveredAtMs,
+  seriesOf,
+} from '../../api/swarm/trouble/crash-loop.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterState, Phase, Task } from './cluster-state.ts'
 import { serviceHealth, type Health, type HealthContext, type ServiceFacts } from './health.ts'
-
-/**
- * A failed replica has recovered once its new task has run this long. In a crash loop, that task must also have run
- * twice as long as the previous one.
- */
-const RECOVERED_MS = 60_000
-const RECENT_FAILURE_MS = 600_000
-/** This many recent failures mean a crash loop. The replica then counts as serving only after STEADY_MS. */
-const LOOP_FAILURES_MIN = 2
-const STEADY_MS = 10_000
 
 /** A replica, such as `web.3`. Its "attempts" are the successive tasks in its slot, which users see as one task. */
 export interface Slot {
@@ -156,19 +153,18 @@ function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): 
   const { nodes, nowMs, isStale } = context
   // After a rollback of start-first, the wanted task is older than the failed one.
   const rank = ({ isWanted, hasEnded }: Task): number => Number(isWanted && !hasEnded)
-  const [task, previous] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
+  const [task] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
   if (task === undefined) return []
-  const recent = attempts.filter(
-    each => each.phase === 'failed' && each.isCurrent && (each === task || nowMs - each.sinceMs < RECENT_FAILURE_MS),
-  )
-  const isLooping = recent.length >= LOOP_FAILURES_MIN
-  const recoveredMs = Math.max(
-    RECOVERED_MS,
-    isLooping ? 2 * ((previous?.sinceMs ?? 0) - (previous?.createdMs ?? 0)) : 0,
-  )
-  const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > recoveredMs)
-  const failures = hasRecovered ? [] : recent
-  const isSteady = (each: Task): boolean => !isLooping || nowMs - each.sinceMs >= STEADY_MS
+  const failed = attempts.filter(each => each.phase === 'failed' && each.isCurrent)
+  // The rows do not have the restart delay.
+  const series = seriesOf(failed.map(({ sinceMs }) => ({ atMs: sinceMs, restartAtMs: sinceMs })))
+  const hasRecovered =
+    series === undefined ||
+    task.phase === 'ended' ||
+    (task.phase === 'running' && nowMs > recoveredAtMs({ ...series, restartAtMs: task.sinceMs })) ||
+    (task.phase !== 'failed' && nowMs > series.restartAtMs + 2 * LIFETIME_MAX_MS)
+  const failures = hasRecovered ? [] : failed.filter(({ sinceMs }) => sinceMs >= series.firstMs)
+  const isSteady = (each: Task): boolean => failures.length < CRASHES_MIN || nowMs - each.sinceMs >= MIN_READY_MS
   const isServing = attempts.some(
     each => each.phase === 'running' && !each.isOutOfRotation && !isLost(each, context) && isSteady(each),
   )

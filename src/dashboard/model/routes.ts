@@ -1,3 +1,4 @@
+import { doRequestsFail } from '../../api/swarm/trouble/failing-requests.ts'
 import {
   trafficKey,
   type IngressStatus,
@@ -16,12 +17,11 @@ export interface RouteSummary {
   readonly clientErrors: number
   readonly serverErrors: number
   readonly unanswered: number
-  /** In the last two minutes, a tenth of the requests or more got a server error or no answer. */
+  /** Its requests of the last two minutes fail. */
   readonly isFailingNow: boolean
 }
 
 const RECENT_MINUTES = 2
-const FAILING_SHARE = 0.1
 
 /** Summarizes the HTTP ingress routes: unavailable ones first, then those with the most failed requests. */
 export function routeSummaries(
@@ -35,7 +35,6 @@ export function routeSummaries(
     const traffic = byKey.get(trafficKey(route))
     const certificate = issued.get(route.Host) ?? issued.get(route.Host.replace(/^[^.]+/, '*'))
     const recent = (counts: readonly number[] = []): number => sum(counts.slice(-RECENT_MINUTES))
-    const failed = recent(traffic?.ServerErrors) + recent(traffic?.Unanswered)
     return {
       route,
       certificate: route.TLS === 'auto' ? certificate : undefined,
@@ -44,7 +43,11 @@ export function routeSummaries(
       clientErrors: sum(traffic?.ClientErrors),
       serverErrors: sum(traffic?.ServerErrors),
       unanswered: sum(traffic?.Unanswered),
-      isFailingNow: failed > 0 && failed >= FAILING_SHARE * recent(traffic?.Requests),
+      isFailingNow: doRequestsFail({
+        total: recent(traffic?.Requests),
+        errors: recent(traffic?.ServerErrors),
+        unanswered: recent(traffic?.Unanswered),
+      }),
     }
   }).sort(
     (a, b) =>

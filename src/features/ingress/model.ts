@@ -251,8 +251,8 @@ export interface StackAddresses {
 
 export interface AddressReportJson {
   readonly Addresses: readonly ObservedAddressJson[]
-  /** Why the stack is not up. `Service` is empty if the ingress is at fault. */
-  readonly Fault?: { readonly Service: string; readonly Reason: string } | undefined
+  /** Why the stack is not up. `Service` is empty if the ingress is at fault. `Status`: it answers with that error. */
+  readonly Fault?: { readonly Service: string; readonly Reason: string; readonly Status?: number } | undefined
   /** Otherwise the result may soon change. */
   readonly IsFinal: boolean
   /** The nodes whose proxies do not serve. */
@@ -270,6 +270,8 @@ export interface ObservedAddressJson {
   /** See AddressState in proto/objects.proto. */
   readonly State: 'answered' | 'guarded' | 'plain' | 'silent' | 'unserved' | 'unchecked'
   readonly Note: string
+  /** Of the application's response to a route. */
+  readonly Status?: number
 }
 
 /** A node that takes no orders, but was last seen with an old version, or is to start a task. */

@@ -1,6 +1,6 @@
 /** Lets projects live under Compose, the last release and this checkout, and reports the differences. */
 import { releasedBuild } from '../../hosts/upgrade/released-build.ts'
-import { keyOf, KNOWN_FAULTS, stepsBack, type Difference, type Moment } from './judge.ts'
+import { keyOf, stepsBack, type Difference, type Moment } from './judge.ts'
 import { Life } from './life.ts'
 import { ComposeHost, ShoalHosts, type Platform } from './platform.ts'
 import { claimsOf, HOST_STEPS, type Project, type Step } from './project.ts'
@@ -28,8 +28,6 @@ export interface Result {
   readonly composeFailure: string | undefined
   readonly moments: readonly Moment[]
   readonly differences: readonly (Difference & { readonly isUpgraded?: true })[]
-  /** The names of the known faults that it met. */
-  readonly known: readonly string[]
 }
 
 /** Yields the results of each round when it ends. */
@@ -149,14 +147,11 @@ function resultOf(hosts: number, underCompose: Life, ours: Life, released: Life 
     ...upgraded.map(each => ({ ...each, isUpgraded: true as const })),
   ]
   const distinct = found.filter((each, at) => found.findIndex(other => keyOf(other) === keyOf(each)) === at)
-  const faultOf = (difference: Difference): string | undefined =>
-    Object.keys(KNOWN_FAULTS).find(name => KNOWN_FAULTS[name]?.(difference, project))
   return {
     project,
     hosts,
     composeFailure: underCompose.hasEnded ? underCompose.moments.at(-1)?.output : undefined,
     moments: ours.moments,
-    differences: distinct.filter(each => faultOf(each) === undefined),
-    known: [...new Set(distinct.flatMap(each => faultOf(each) ?? []))],
+    differences: distinct,
   }
 }

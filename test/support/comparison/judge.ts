@@ -1,8 +1,7 @@
 /** Finds where a life under Shoal differs from the one under Compose, or is worse than under the last release. */
 import { expectedOf, isMet } from './differences.ts'
 import type { Facts } from './observe.ts'
-import { habitsOf, type Project, type Step } from './project.ts'
-import { needsOf } from './stand-ins.ts'
+import type { Project, Step } from './project.ts'
 
 export interface Moment {
   /** The life so far; empty at the first `up`. */
@@ -76,32 +75,6 @@ function pairsOf(one: Facts, other: Facts): readonly { readonly name: string; re
       .filter(subject => !subject.startsWith('@'))
       .map(subject => ({ name, subject })),
   )
-}
-
-/** Faults that are not mended yet. A life that meets one is reported, and does not fail. */
-export const KNOWN_FAULTS: Readonly<Record<string, (difference: Difference, project: Project) => boolean>> = {
-  'an update ignores service_healthy': ({ moment, subject, actual = '' }, { model }) => {
-    if (moment.steps.length === 0 || moment.steps.at(-1) === 'down') return false
-    if (subject.startsWith('start after healthy ')) return true
-    const exitsEarly = Object.keys(model.services).some(
-      name =>
-        habitsOf(model, name).includes('exits-alone') && needsOf(model, name).length > 0 && isBlamed(moment, name),
-    )
-    return subject === 'outcome' && actual === 'failed' && exitsEarly
-  },
-  'exits count while a dependency is still starting': ({ moment, subject, actual }, { model }) =>
-    subject === 'outcome' &&
-    actual === 'failed' &&
-    Object.entries(model.services).some(
-      ([name, { depends_on: dependencies }]) =>
-        habitsOf(model, name).includes('exits-alone') &&
-        isBlamed(moment, name) &&
-        needsOf(model, name).some(other => dependencies?.[other]?.condition === 'service_started'),
-    ),
-}
-
-function isBlamed({ output }: Moment, name: string): boolean {
-  return output.split('\n').some(line => line.includes(name) && /exit/i.test(line))
 }
 
 export function describe({ moment, name, subject, actual, expected, against }: Difference): string {

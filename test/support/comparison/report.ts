@@ -9,7 +9,6 @@ const OUTPUT_LINES = 25
 export const VERDICTS = [
   'the same',
   'the same, but a mount is read-only',
-  'meets a known fault',
   'differs',
   'fails under Compose too',
 ] as const
@@ -17,7 +16,6 @@ export const VERDICTS = [
 export function verdictOf(result: Result): (typeof VERDICTS)[number] {
   if (result.differences.length > 0) return 'differs'
   if (result.composeFailure !== undefined) return 'fails under Compose too'
-  if (result.known.length > 0) return 'meets a known fault'
   return readOnlyMounts(result).length > 0 ? 'the same, but a mount is read-only' : 'the same'
 }
 
@@ -32,14 +30,13 @@ function readOnlyMounts({ project, moments }: Result): readonly string[] {
 
 /** The verdict, the first difference of each kind, and what `up` printed at the first of them. */
 export function reportOf(result: Result): string {
-  const { project, hosts, differences, known, composeFailure } = result
+  const { project, hosts, differences, composeFailure } = result
   const kinds = differences.map(({ subject }) => subject.replace(/ \S+$/, ''))
   const telling = differences.filter((_, at) => kinds.indexOf(kinds[at] ?? '') === at)
   const shown = telling.slice(0, SHOWN_MAX).map(each => `${each.isUpgraded ? 'upgraded, ' : ''}${describe(each)}`)
   const output = (differences[0]?.moment.output ?? composeFailure ?? '').trim().split('\n').slice(-OUTPUT_LINES)
   return [
     `${project.name} on ${hosts === 1 ? 'one host' : `${hosts} hosts`}: ${verdictOf(result)}`,
-    ...known.map(fault => `  known: ${fault}`),
     ...readOnlyMounts(result).map(mount => `  read-only: ${mount}`),
     ...(differences.length > 0 ? [`  life: up, ${project.steps.join(', ')}`] : []),
     ...shown.map(line => `  ${line}`),

@@ -6,6 +6,11 @@ export const CRASHES_MIN = 3
 export const LIFETIME_MAX_MS = 300_000
 /** A crash loop is over once a task has lived this long, and twice as long as the one before. */
 const RECOVERY_MS = 60_000
+/**
+ * How long a restarted task must run before it counts as serving, like `minReadySeconds` in Kubernetes. Otherwise a
+ * crash-looping replica would count intermittently.
+ */
+export const MIN_READY_MS = 10_000
 
 export interface Crash {
   readonly atMs: number

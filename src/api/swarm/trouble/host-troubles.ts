@@ -17,10 +17,6 @@ const DOCKER_PROGRAMS = ['docker-proxy', 'dockerd']
 
 /** Maximum number of services whose HTTP response counts one node reports, and that the leader watches. */
 export const RESPONSE_COUNTS_MAX = 50
-/** An `http-errors` trouble begins at twice this share of failed responses, and ends below this share. */
-export const ERROR_SHARE = 0.05
-/** The same for unanswered requests. It is higher, because some visitors of a healthy site are impatient. */
-export const UNANSWERED_SHARE = 0.15
 
 export function diskTrouble(node: TroubleSubject, { level, reason, usage }: DiskState): TroubleDraft {
   const [state, effect] = DISK_TEXTS[level]
@@ -79,11 +75,6 @@ export function hiddenProgramTrouble(
           remedy: `Stop ${name} or move it to another port, or ${release}.`,
         }),
   }
-}
-
-/** Whether errors or unanswered requests reach their share. The cluster's can reach it only if some node's do. */
-export function hasManyFailures({ total, errors, unanswered = 0 }: ResponseCount): boolean {
-  return total > 0 && (errors >= total * ERROR_SHARE || unanswered >= total * UNANSWERED_SHARE)
 }
 
 export function failuresOf({ errors, unanswered = 0 }: ResponseCount): number {

@@ -5,10 +5,13 @@ import { isComposeService } from '../stack.ts'
 import { exitIn } from '../status-messages.ts'
 import { stateOf } from '../task-state.ts'
 
+export const ERRORS_REMEDY =
+  `If the errors end by themselves, raise the label ${WARM_UP_LABEL}. If they are meant, answer 503 with Retry-After, ` +
+  `or set ${CHECK_RESPONSES_LABEL}=false.`
+
 /** @returns undefined if no setting helps, or if the task's error names it */
 export function remedyFor(service: Service, cause: FailureKind, task: Task | undefined): string | undefined {
-  if (cause === 'http-errors')
-    return `If the errors pass, raise the label ${WARM_UP_LABEL}. If they are meant, set ${CHECK_RESPONSES_LABEL}=false.`
+  if (cause === 'http-errors') return ERRORS_REMEDY
   if (cause === 'no-progress') return `If it only needs more time, raise the label ${PROGRESS_TIMEOUT_LABEL}.`
   if (task === undefined) return undefined
   const isCompose = isComposeService(service.spec?.annotations)

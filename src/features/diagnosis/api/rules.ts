@@ -1,4 +1,5 @@
 /** The rules that name one cause. docs/reference/diagnosis.md lists them in the same order. */
+import { doRequestsFail } from '../../../api/swarm/trouble/failing-requests.ts'
 import type { Trouble } from '../../../api/generated/troubles.ts'
 import { LONG_POLL_PATH } from '../../../api/swarm/http/long-polls.ts'
 import { OTHER_PATHS, percentileMs, REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
@@ -169,7 +170,7 @@ function databaseLock(seen: Observations, traffic: Traffic): Verdict | undefined
 }
 
 function databaseLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
-  if (!traffic.isSlow && !traffic.isFailing) return undefined
+  if (!traffic.isSlow && !traffic.hasErrors) return undefined
   for (const { name, usage } of seen.databases) {
     if (usage === undefined || name === seen.name) continue
     const found = (what: string, evidence: string): Verdict =>
@@ -189,7 +190,7 @@ function databaseLimit(seen: Observations, traffic: Traffic): Verdict | undefine
 
 /** The rules below blame the application, which is fair only if those above could look at all tasks. */
 function unobservedTasks(seen: Observations, traffic: Traffic): Verdict | undefined {
-  if (seen.unobserved.length === 0 || !(traffic.isSlow || traffic.isFailing)) return undefined
+  if (seen.unobserved.length === 0 || !(traffic.isSlow || traffic.hasErrors)) return undefined
   const evidence = [
     symptom(seen, traffic),
     `CPU and memory of ${someNames(seen.unobserved)} are unknown.`,
@@ -200,7 +201,7 @@ function unobservedTasks(seen: Observations, traffic: Traffic): Verdict | undefi
 
 function oneReplica(seen: Observations, traffic: Traffic): Verdict | undefined {
   const tasks = traffic.tasks.filter(({ isCurrent }) => isCurrent)
-  const outlier = traffic.isSlow || traffic.isFailing ? outlierOf(tasks, totalOf(tasks).counts) : undefined
+  const outlier = traffic.isSlow || traffic.hasErrors ? outlierOf(tasks, totalOf(tasks).counts) : undefined
   if (outlier === undefined) return undefined
   const { name, node, id } = outlier.row
   return verdict(
@@ -268,9 +269,12 @@ function tooFewBadRequests(seen: Observations, { counts, isHanging }: Traffic): 
 
 function application(seen: Observations, traffic: Traffic): Verdict | undefined {
   const logs = `\`shoal service logs ${seen.name}\``
+  const fault = doRequestsFail({ total: traffic.counts.requests, ...traffic.counts })
+    ? 'requests fail'
+    : 'some requests get errors'
   if (!traffic.isSlow || seen.usage === undefined)
-    return traffic.isFailing
-      ? verdict('application', 'In the application: requests fail', [symptom(seen, traffic)], `Read ${logs}.`)
+    return traffic.hasErrors
+      ? verdict('application', `In the application: ${fault}`, [symptom(seen, traffic)], `Read ${logs}.`)
       : undefined
   const { cpuMs, waitingMs } = seen.usage
   const waitedMs = traffic.tasks.reduce((sum, { counts }) => sum + busyMs(counts, seen, traffic), 0)

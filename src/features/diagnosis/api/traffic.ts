@@ -11,7 +11,7 @@ import type { Observations, ObservedTask } from './observe.ts'
 
 /** A request is slow if its response takes this long to begin, or never does. */
 export const SLOW_MS = 300
-/** Requests are slow, or failing, if at least this many and this share of them are. */
+/** Slow requests, or errors, are worth explaining if there are at least this many and this share of them. */
 const BAD_MIN = 3
 export const BAD_SHARE = 0.05
 /** Fewer requests say nothing about a task or a path. */
@@ -28,7 +28,7 @@ export interface Traffic {
   /** Requests are still waiting, and next to none is answered. */
   readonly isHanging: boolean
   readonly isSlow: boolean
-  readonly isFailing: boolean
+  readonly hasErrors: boolean
 }
 
 export function trafficOf(seen: Observations): Traffic {
@@ -49,7 +49,7 @@ export function trafficOf(seen: Observations): Traffic {
     ...{ counts, tasks, longPolls, hasWaiting, isHanging },
     paths: seen.paths.filter(path => !isLongPoll(path)),
     isSlow: isHanging || isOften(slowRequests(counts), counts),
-    isFailing: isOften(counts.errors, counts),
+    hasErrors: isOften(counts.errors, counts),
   }
 }
 

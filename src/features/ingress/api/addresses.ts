@@ -38,8 +38,9 @@ function reportToJson(report: AddressReport, showsProblems: boolean): AddressRep
       Key: key,
       State: seen?.state ?? 'unchecked',
       Note: seen?.note ?? '',
+      Status: seen?.status,
     })),
-    Fault: fault && { Service: fault.service, Reason: fault.reason },
+    Fault: fault && { Service: fault.service, Reason: fault.reason, Status: fault.status },
     IsFinal: report.isFinal,
     ProxyFaults: report.proxyFaults.map(({ hostname, problem }) => ({
       Hostname: hostname,

@@ -129,7 +129,9 @@ async function probeRoute(
   const url = new URL(`${isSecure ? 'https' : 'http'}://${host}`)
   url.pathname = route.path
   const response = await requestOnce(url, { ...deps, expectsHeader: proxyProtocol.some(coversLoopback) })
-  if (response.address !== undefined) return { state: lacksCertificate ? 'plain' : 'answered', note: '' }
+  const { address, status, asksToRetry } = response
+  if (address !== undefined)
+    return { state: lacksCertificate ? 'plain' : 'answered', note: '', status, ...(asksToRetry && { asksToRetry }) }
   const needsHttps = route.isHttpsOnly === true || steps.some(({ kind }) => kind === 'auth')
   const seen = lacksCertificate && needsHttps ? unchecked('it waits for its certificate') : proxyAnswer(response, steps)
   return seen.state === 'silent' ? seen : orClosed(seen)

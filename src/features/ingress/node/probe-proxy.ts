@@ -40,6 +40,8 @@ export interface ProxyResponse {
   readonly durationMs: number
   /** Address of the task that responded. */
   readonly address?: string | undefined
+  /** The response has a Retry-After header. */
+  readonly asksToRetry?: boolean
   /** The beginning of the body. */
   readonly text: string
   readonly certificate?: CertificateCheckResult | undefined
@@ -114,6 +116,7 @@ async function getThroughProxy(
     return {
       ...{ status, error: '', isTimeout: false, durationMs: took(), certificate, cookies },
       address: address?.toString().replace(/:\d+$/, ''),
+      asksToRetry: headers['retry-after'] !== undefined,
       location: isRedirect ? new URL(location, url) : undefined,
       text: await readBodyPrefix(response, clock),
     }

@@ -30,7 +30,6 @@ export async function assertSameLives(
   let isShrunk = false
   for await (const result of compare(projects, setting))
     await t.test(result.project.name, async each => {
-      for (const fault of result.known) each.diagnostic(`known fault: ${fault}`)
       assert.equal(result.composeFailure, undefined)
       if (result.differences.length === 0) return
       each.diagnostic(reportOf(result))

@@ -12,6 +12,11 @@ const QUICK = { update_config: { monitor: '100ms' } }
 const SERVER = { ...SLEEPER, command: 'httpd -f', stop_grace_period: '1s', deploy: QUICK }
 /** Accepts connections, and closes each without a word. */
 const MUTE = { ...SERVER, command: 'nc -ll -p 80 -e true' }
+/** Answers every request with this status line and these headers. */
+function answering(head: string): object {
+  const script = `printf '#!/bin/sh\\nprintf "HTTP/1.0 %s\\\\r\\\\n\\\\r\\\\n"' "${head}" >/cgi-bin/index.cgi`
+  return { ...SERVER, command: ['sh', '-c', `mkdir /cgi-bin; ${script}; chmod +x /cgi-bin/*; exec httpd -f`] }
+}
 const routed = (host: string, more: object = {}) => ({ 'x-shoal-http': { host, port: 80, tls: 'off', ...more } })
 
 let lab: Lab
@@ -27,7 +32,7 @@ async function outcomesOf(project: LabProject, stack: string): Promise<string> {
   return (await project.run(`stack history --format {{.State}} ${stack}`)).split('\n').reverse().join(' ')
 }
 
-describe('addresses', { concurrency: 4 }, () => {
+describe('addresses', { concurrency: 8 }, () => {
   test('each address is printed with what was seen', async t => {
     const project = new LabProject(lab, 'kinds')
     const labelled = (labels: object) => ({ ...SERVER, deploy: { ...QUICK, labels } })
@@ -68,6 +73,61 @@ describe('addresses', { concurrency: 4 }, () => {
     assert.match(said, /mute is not up: mute_web does not answer through the HTTP ingress: the proxy answers 50\d/)
     assert.match(said, /was rolled back to revision 1/)
     assert.equal(await outcomesOf(project, 'mute'), 'succeeded failed succeeded')
+  })
+
+  test('on a quiet site, an error that the old version did not give is rolled back, unless it is meant', async () => {
+    const project = new LabProject(lab, 'quiet')
+    const deploy = async (head: string, status: number): Promise<string> => {
+      project.save({ services: { web: { ...answering(head), ...routed('quiet.test') } } })
+      return project.run('up -q', status)
+    }
+    await deploy('200 OK', 0)
+    const said = await deploy('500 Oops', 1)
+    assert.match(said, /quiet is not up: quiet_web answers 500 through the HTTP ingress, where it answered 200 before/)
+    assert.match(said, /shoal\.update\.check-responses=false[^]*was rolled back to revision 1/)
+    assert.match(await deploy('503 Maintenance\\r\\nRetry-After: 60', 0), /quiet\.test\/ \(answers 503\)$/m)
+  })
+
+  test('a site that has broken since its last check does not fail the next deployment', async () => {
+    const project = new LabProject(lab, 'broken')
+    project.save({ services: { web: { ...answering('200 OK'), ...routed('broken.test') } } })
+    await project.run('up -q')
+    await project.run("compose exec -T web sed -i 's/200 OK/500 Oops/' /cgi-bin/index.cgi")
+    project.save({ services: { web: { ...answering('500 Still'), ...routed('broken.test') } } })
+    assert.match(await project.run('up -q'), /broken is up[^]*broken\.test\/ \(answers 500\)$/m)
+  })
+
+  test('a version with data that answers "not yet" fails, and is left to its work', async () => {
+    const project = new LabProject(lab, 'upgrading')
+    const deploy = async (head: string, status: number): Promise<string> => {
+      const settings = { ...QUICK, labels: { 'shoal.update.listen-timeout': '5s' } }
+      const web = { ...answering(head), ...routed('upgrading.test'), volumes: ['data:/data'], deploy: settings }
+      project.save({ services: { web }, volumes: { data: {} } })
+      return project.run('up -q', status)
+    }
+    await deploy('200 OK', 0)
+    assert.match(await deploy('503 Starting', 1), /not rolled back: upgrading_web may still be upgrading its data/)
+  })
+
+  test('a version whose address has failed is not the last good one, and neither is the next', async () => {
+    const project = new LabProject(lab, 'twice')
+    project.save({ services: { web: { ...answering('200 OK'), ...routed('twice.test') } } })
+    await project.run('up -q')
+    for (const web of [MUTE, answering('500 Oops')]) {
+      project.save({ services: { web: { ...web, ...routed('twice.test') } } })
+      await project.run('up -q --no-rollback', 1)
+    }
+    await project.run('service rollback --last-good twice_web')
+    assert.match(await project.run('compose exec -T web cat /cgi-bin/index.cgi'), /200 OK/)
+  })
+
+  test('a change by another client is checked too', async () => {
+    const project = new LabProject(lab, 'other')
+    project.save({ services: { web: { ...answering('$${HEAD:-200 OK}'), ...routed('other.test') } } })
+    await project.run('up -q')
+    await project.run("service update -d --env-add 'HEAD=500 Oops' other_web")
+    const hasFailed = async () => (await outcomesOf(project, 'other')) === 'succeeded failed' || undefined
+    await eventually('the failure', WAIT_MS, hasFailed, 2_000)
   })
 
   test('the task of a guarded route must answer', async () => {
