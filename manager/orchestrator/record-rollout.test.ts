@@ -7,10 +7,15 @@ import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 import { judgeService } from './record-rollout.ts'
 
+const START_MS = 1_700_000_000_000
+
 /** A first deployment of `web`, which depends on `db`. */
 async function deploy(web: Draft<ServiceSpec> = {}): Promise<TaskWorld> {
   const draft = (id: string, labels: Record<string, string>, spec: Draft<ServiceSpec> = {}) =>
-    serviceDraft({ annotations: { name: id, labels }, ...spec }, { id, rollout: {}, lastGood: {} })
+    serviceDraft(
+      { annotations: { name: id, labels }, ...spec },
+      { id, rollout: { startedAtMs: START_MS }, lastGood: {} },
+    )
   const world = await TaskWorld.create([
     nodeDraft('n1'),
     draft('db', {}),
