@@ -228,7 +228,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/services', {
     covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
     tests: `early-pulls:65 successors:60 placement:45 start-order:30 automation:40 safer-updates:170 guarantees:180
-      chaos:200 gpus:50 troubles:320 bad-versions:400`,
+      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:240`,
     related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
   }),
   row('long/simulation', {
