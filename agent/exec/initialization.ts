@@ -17,7 +17,7 @@ import { IDLE_MS, WorkWatch, type Watched } from './work-watch.ts'
 /** How long a start may be idle in a version that has run well. Each hung start doubles it, so that a slow one ends too. */
 const HANG_MS = 30_000
 /** The share of the listen timeout for a server that has its port on loopback, and so is hardly still starting. */
-const LOOPBACK_SHARE = 1 / 4
+const LOOPBACK_SHARE = 0.25
 /** Disk bytes per sample that a few lines in a log file may take. */
 const LOG_BYTES_MAX = 2 ** 15
 /** The scripts of the official images and of Bitnami's, which create the data with a temporary server. */

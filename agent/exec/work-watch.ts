@@ -13,7 +13,9 @@ const SAMPLE_MS = 2_000
 /** How long work is remembered, and so how long an unhealthy container may be idle. */
 export const IDLE_MS = 60_000
 /** Per sample, from when a server counts as busy: more than serving and logging a health check takes. */
-const BUSY = { disk: 2 ** 19, all: 2 ** 23, cpuMs: 200 }
+const BUSY_DISK_BYTES = 2 ** 19
+const BUSY_BYTES = 2 ** 23
+const BUSY_CPU_MS = 200
 /** A look at the volumes may take a while, so one that finds changes holds for this long. */
 const LOOK_MS = 10_000
 
@@ -102,8 +104,8 @@ export class WorkWatch {
 
     const all = growth(before, this.#activity)
     const lasting = growth(before, this.#lastingProcesses(before))
-    const isHeavy = (grown: typeof all): boolean => grown('disk') >= BUSY.disk || grown('all') >= BUSY.all
-    const movesData = (isConnected && this.#trafficBytes - trafficBefore >= BUSY.all) || isHeavy(lasting)
+    const isHeavy = (grown: typeof all): boolean => grown('disk') >= BUSY_DISK_BYTES || grown('all') >= BUSY_BYTES
+    const movesData = (isConnected && this.#trafficBytes - trafficBefore >= BUSY_BYTES) || isHeavy(lasting)
     // A server that listens also writes statistics, so only heavy I/O counts then.
     const mayUseVolumes = isStateful && (isHeavy(all) || (listeners.length === 0 && all('disk') >= diskBytesMin))
     const isOnData =
@@ -111,7 +113,7 @@ export class WorkWatch {
       (mayUseVolumes && (lasting('diskRead') > 0 || (await this.#changesData(container))))
 
     if (isConnected) this.#connectedAtMs = nowMs
-    if (all('cpuMs') >= BUSY.cpuMs) this.#computedAtMs = nowMs
+    if (all('cpuMs') >= BUSY_CPU_MS) this.#computedAtMs = nowMs
     if (isOnData || isHeavy(all)) this.#busyAtMs = nowMs
     if (isOnData) this.#onDataAtMs = nowMs
   }

@@ -14,11 +14,10 @@ const OLD_VERSION_ERROR_RATE = 0.2
  * backend and one that is not listening yet.
  */
 const INDIRECT_WARM_UP_MS = 30_000
-/**
- * Error rates above which a new task is suspected. Lower behind a proxy service (`indirect`), whose responses include
- * those that old tasks have served.
- */
-const ERROR_RATE_MAX = { direct: 0.5, indirect: 0.25 }
+/** Error rate above which a new task is suspected. */
+const ERROR_RATE_MAX = 0.5
+/** The same behind a proxy service, whose responses include those that old tasks have served. */
+const INDIRECT_ERROR_RATE_MAX = 0.25
 
 /** State of a new task that is suspected of failing: since when its responses have mostly been errors of one kind. */
 export interface Suspicion {
@@ -55,7 +54,7 @@ export function analyzeUpdate(input: AnalysisInput): {
   const stored = service.updateStatus?.responses
   const isOldFailing = isOldVersionFailing(input) ?? stored?.isOldFailing ?? false
   const suspicions = new Map<string, Suspicion>()
-  const rateMax = ERROR_RATE_MAX[input.isIndirect ? 'indirect' : 'direct']
+  const rateMax = input.isIndirect ? INDIRECT_ERROR_RATE_MAX : ERROR_RATE_MAX
   const failing: FailingTask[] = []
   for (const task of isOldFailing ? [] : fresh.filter(serves)) {
     const seconds = responses.get(task.annotations?.name ?? '') ?? []

@@ -4,11 +4,18 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
 const UNITS: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, days: 86_400 }
+/** A constant may have the number as it is written, or as a share or in milliseconds. */
+const OTHER_UNITS: Readonly<Record<string, (number: number) => number>> = {
+  '%': number => number / 100,
+  seconds: number => number * 1_000,
+  minutes: number => number * 60_000,
+}
 
 function numbersIn(text: string): readonly number[] {
-  return [...text.matchAll(/(\d[\d,]*(?:\.\d+)?)(?: (\w+))?/g)].map(
-    ([, digits = '', unit = '']) => Number(digits.replaceAll(',', '')) * (UNITS[unit] ?? 1),
-  )
+  return [...text.matchAll(/(\d[\d,]*(?:\.\d+)?)(?: ?(%|\w+))?/g)].flatMap(([, digits = '', unit = '']) => {
+    const number = Number(digits.replaceAll(',', '')) * (UNITS[unit] ?? 1)
+    return [number, OTHER_UNITS[unit]?.(number) ?? number]
+  })
 }
 
 /** The value of a constant in TypeScript or C that is a product of numbers and powers; NaN for any other. */
