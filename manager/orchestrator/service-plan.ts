@@ -39,6 +39,8 @@ export class ServicePlan {
   readonly createId: () => string
   /** By reason: the ids of the serving tasks that this decision stops without the gate's consent. */
   readonly forcedStops = new Map<StopReason, string[]>()
+  /** Further lines for the manager's log. */
+  readonly notes: NonNullable<Decision['notes']>[number][] = []
   /** Absent: the service depends on no other. */
   readonly order: StartOrder | undefined
   /** Some tasks are marked as waiting for other services. */
@@ -239,10 +241,11 @@ export class ServicePlan {
   decision(): Decision {
     const writes = [...this.#writes.values()]
     const wakeAtMs = this.isFull ? this.nowMs : Math.min(this.#wakeAtMs, this.order?.lookAgainMs ?? Infinity)
-    const notes = [...this.forcedStops].map(([reason, ids]) => ({
+    const stops = [...this.forcedStops].map(([reason, ids]) => ({
       message: 'stopped serving tasks',
       fields: { service: this.#service.spec?.annotations?.name, reason, count: ids.length, first: ids[0] },
     }))
+    const notes = [...stops, ...this.notes]
     return { writes, ...(wakeAtMs !== Infinity && { wakeAtMs }), ...(notes.length > 0 && { notes }) }
   }
 }

@@ -1,5 +1,6 @@
 /** The next step of each state of a slot. */
 import { assertNever } from '../../src/base/errors.ts'
+import { nameOf } from '../store/stack-objects.ts'
 import { cancelLeaving, noteLeaving, relieve } from './leave-node.ts'
 import { beginMove, cancelMove } from './move-task.ts'
 import { releaseTask, restartTask } from './restart-task.ts'
@@ -29,12 +30,16 @@ export function advanceSlots(plan: ServicePlan, slots: readonly Slot[]): readonl
 
 function advanceSlot(plan: ServicePlan, given: Slot, standby: Standby): readonly WaitingSlot[] {
   if (plan.isFull) return []
-  for (let slot = given, steps = 0; steps < STEPS_MAX; slot = plan.refresh(slot), steps++) {
+  const taken: SlotState['name'][] = []
+  for (let slot = given; taken.length < STEPS_MAX; slot = plan.refresh(slot)) {
     const state = slotState(plan, slot)
-    if (state === undefined) break
+    if (state === undefined) return []
     step(plan, slot, state)
     if (isWaiting(state) && !standby.update(slot, state)) return [{ ...slot, state }]
+    taken.push(state.name)
   }
+  const fields = { service: nameOf(plan.service), slot: given.nodeId || given.number, states: taken.join(' ') }
+  plan.notes.push({ message: 'a slot does not come to rest', fields })
   return []
 }
 
