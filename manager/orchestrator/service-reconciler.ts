@@ -191,12 +191,13 @@ function isOnNode(task: Task): boolean {
   return isAtLeast(stateOf(task), 'assigned')
 }
 
-/** Whether services that depend on this one may be affected: a task starts, serves, stops serving or ends. */
+/** Whether this service's dependents may be affected: a task finds no node, starts, serves, stops serving or ends. */
 function concernsOthers(task: Task, old: Task | undefined): boolean {
   if (old === undefined) return true
   return (
     (stateOf(old) !== stateOf(task) && isAtLeast(stateOf(task), 'starting')) ||
     old.desiredState !== task.desiredState ||
+    isUnplaced(old) !== isUnplaced(task) ||
     old.status?.leaving !== task.status?.leaving
   )
 }

@@ -2,6 +2,7 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isUnplaced, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { hasFailedUpdate } from '../../src/api/swarm/update-state.ts'
+import { hasVersionOfSpec, haveSameVersion } from '../store/task-version.ts'
 import { hasLastGoodSpec } from './fallback.ts'
 import { isLeaving, mayGetSuccessor } from './leave-node.ts'
 import { isNodeDead } from './node-fitness.ts'
@@ -71,7 +72,7 @@ function isWanted(plan: ServicePlan, slot: Slot, holder: Task, successor: Task):
 /** A leaving task prefers a successor of its own version to one that is not able or not allowed to take over. */
 function mayRelieve(plan: ServicePlan, holder: Task, successor: Task): boolean {
   const template = templateFor(plan, holder)
-  if ([holder.specVersion, template.specVersion].includes(successor.specVersion)) return true
+  if (haveSameVersion(holder, successor) || (template.spec && hasVersionOfSpec(successor, template.spec))) return true
   if (plan.isDirty(successor)) return isTaskHealthy(successor) || hasLastGoodSpec(plan, successor)
   if (template === plan.service) return true
   return !hasFailedUpdate(plan.service) && !isUnplaced(successor) && plan.fallback.mayStop(holder)

@@ -231,3 +231,133 @@ test('under shoal up, a restart does not wait for a dependency that has ended fo
   assert.equal(show(world, 'web'), 'running')
   assert.match(show(world, 'plain'), /waits for once to start \(it has failed\)/)
 })
+
+/** The images of a service's running tasks. */
+const imagesOf = (world: TaskWorld, id: string): string =>
+  tasksOf(world, id)
+    .flatMap(task => (stateOf(task) === 'running' ? [task.spec?.container?.image] : []))
+    .sort()
+    .join(' ')
+const START_FIRST = { update: { order: 'start-first' } } as const
+
+/** Lets a second pass at a time, in which the database's new tasks get no further than their nodes. */
+async function whileDatabasePulls(world: TaskWorld, seconds: number, image = 'b'): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    await world.wait(1_000)
+    await world.step(task => task.serviceId !== 'db' || task.spec?.container?.image !== image)
+  }
+  await world.settle()
+}
+
+async function runningPair(db: Draft<ServiceSpec>, web: Draft<ServiceSpec>, label = 'db:healthy'): Promise<TaskWorld> {
+  const world = await TaskWorld.create([nodeDraft('n1'), service('db', db), service('web', web, label)])
+  await world.advance(20_000)
+  return world
+}
+
+async function updateBoth(world: TaskWorld, image = 'b'): Promise<void> {
+  await world.updateService(withImage(image), 'db')
+  await world.settle()
+  await world.updateService(withImage(image), 'web')
+}
+
+for (const [label, verb] of [
+  ['db:healthy', 'be healthy'],
+  ['db', 'start'],
+])
+  test(`a new version waits for the new version of its dependency to ${verb}, and so does the way back`, async () => {
+    const world = await runningPair({}, START_FIRST, label)
+    for (const [old, image] of ['ab', 'ba']) {
+      await updateBoth(world, image)
+      await whileDatabasePulls(world, 20, image)
+      assert.equal(imagesOf(world, 'web'), old)
+      assert.equal(world.service('web').updateStatus?.message, `update waits for db to ${verb} after its update`)
+      await world.advance(30_000)
+      assert.deepEqual([imagesOf(world, 'db'), imagesOf(world, 'web')], [image, image])
+    }
+  })
+
+test('a task keeps serving if its dependency is updated just after its own service', async () => {
+  const world = await runningPair({}, {})
+  await world.updateService(withImage('b'), 'web')
+  await world.settle()
+  await world.updateService(withImage('b'), 'db')
+  await whileDatabasePulls(world, 20)
+  assert.equal(imagesOf(world, 'web'), 'a')
+  await world.advance(30_000)
+  assert.equal(imagesOf(world, 'web'), 'b')
+})
+
+test('one new task of a dependency is enough, except for a migration', async () => {
+  const world = await TaskWorld.create([
+    nodeDraft('n1'),
+    service('db', { replicated: { replicas: 3 }, update: { parallelism: 1, delayNs: 600e9 } }),
+    service('web', {}, 'db:healthy'),
+    job('migrate', 'db:healthy'),
+    service('worker', {}, 'migrate:completed'),
+  ])
+  await world.advance(20_000)
+  await updateBoth(world)
+  await world.updateService(withImage('b'), 'migrate')
+  await world.advance(30_000)
+  assert.deepEqual(
+    ['db', 'web', 'migrate'].map(id => imagesOf(world, id)),
+    ['a a b', 'b', ''],
+  )
+})
+
+test('the old version of a dependency counts once its update has failed, or finds no node', async () => {
+  for (const isRejected of [true, false]) {
+    const world = await runningPair(START_FIRST, {})
+    await updateBoth(world)
+    await world.settle()
+    const next = tasksOf(world, 'db').find(task => task.spec?.container?.image === 'b') ?? assert.fail()
+    const status = make('TaskStatus', { state: 'pending', err: 'no suitable node' })
+    if (isRejected) await world.fail(next, 'rejected')
+    else await world.store.update(tx => tx.update('task', { ...next, status }))
+    await world.settle()
+    assert.equal(world.service('web').updateStatus?.message, 'update in progress')
+  }
+})
+
+test('a crashed replica does not wait for the update of its dependency', async () => {
+  const world = await runningPair({}, {})
+  await updateBoth(world)
+  await world.fail(running(world, 'web'))
+  await whileDatabasePulls(world, 20)
+  assert.equal(imagesOf(world, 'web'), 'a')
+})
+
+/** A web server whose update waits for a migration that does not end. `change` precedes that, and replaces no task. */
+async function migrating(change: (spec: ServiceSpec) => ServiceSpec): Promise<TaskWorld> {
+  const web = service('web', { replicated: { replicas: 2 } }, 'db:healthy,migrate:completed')
+  const world = await TaskWorld.create([nodeDraft('n1'), service('db'), job('migrate'), web])
+  await world.run()
+  await world.fail(running(world, 'migrate'), 'complete')
+  await world.advance(20_000)
+  await world.updateService(spec => change({ ...spec, replicated: { replicas: 1 } }), 'web')
+  await world.advance(20_000)
+  await world.updateService(withImage('b'), 'migrate')
+  await world.updateService(withImage('b'), 'web')
+  await world.advance(10_000)
+  return world
+}
+
+const constrained = (spec: ServiceSpec): ServiceSpec =>
+  make('ServiceSpec', { ...spec, task: { ...spec.task, placement: { constraints: ['node.hostname==n1'] } } })
+
+for (const [name, change] of Object.entries({ scaling: (spec: ServiceSpec) => spec, 'a new constraint': constrained }))
+  test(`after ${name}, a replica that crashes during a migration is restarted in its old version`, async () => {
+    const world = await migrating(change)
+    await world.fail(running(world, 'web'))
+    await world.advance(10_000)
+    assert.equal(imagesOf(world, 'web'), 'a')
+  })
+
+test('a restart that waits for the database keeps its old version during a migration', async () => {
+  const world = await migrating(spec => spec)
+  await world.fail(running(world, 'db'))
+  await world.fail(running(world, 'web'))
+  await world.advance(20_000)
+  assert.equal(imagesOf(world, 'web'), 'a')
+})

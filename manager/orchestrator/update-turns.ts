@@ -48,9 +48,8 @@ interface Allowance {
 export function takeTurns(plan: ServicePlan, slots: readonly WaitingSlot[]): Turns {
   const config = configOf(plan.service)
   const outdated = slots.filter(({ state }) => state.name === 'outdated')
-  // A task that waits for other services has never started, so replacing it needs no turn.
-  const unused = outdated.filter(({ state }) => state.task.waitsFor !== undefined)
-  const queue = outdated.filter(({ state }) => state.task.waitsFor === undefined)
+  const unused = outdated.filter(({ state }) => isUnused(plan, state.task))
+  const queue = outdated.filter(({ state }) => !isUnused(plan, state.task))
   const services = awaitedServices(plan, slots, queue)
   if (awaitsRecovery(plan, slots)) return { slots: [], isIdle: false, services }
   const wait = services === undefined ? awaitedResponses(plan, config) : `update waits for ${services}`
@@ -65,6 +64,14 @@ export function takeTurns(plan: ServicePlan, slots: readonly WaitingSlot[]): Tur
     isIdle: busy + unused.length + chosen.length === 0,
     wait: fetching?.message ?? (chosen.length === 0 ? awaitedProof(plan, slots) : undefined),
   }
+}
+
+/**
+ * Whether the task waits for other services, and its version has never started. Replacing it needs no turn. The restart
+ * of a version that has run keeps its slot, because it may start long before the new version may.
+ */
+function isUnused(plan: ServicePlan, task: Task): boolean {
+  return task.waitsFor !== undefined && plan.order?.hasVersionStarted(task) !== true
 }
 
 function allowanceOf(plan: ServicePlan, slots: readonly WaitingSlot[], busy: number): Allowance {

@@ -27,12 +27,18 @@ export interface DependencyContext {
   readonly lookAgainAt: (atMs: number) => void
 }
 
-export function isMet(condition: DependencyCondition, service: Service, context: DependencyContext): boolean {
+/** @param tasks those that may have started or be healthy; by default, all of the service */
+export function isMet(
+  condition: DependencyCondition,
+  service: Service,
+  context: DependencyContext,
+  tasks = context.view.tasksOfService(service.id),
+): boolean {
   // Compose does not wait for a service with zero replicas. A rollback leaves run-to-completion services that way.
   if (isComposeService(service.spec?.annotations) && service.spec?.replicated?.replicas === 0) return true
   if (condition === 'completed') return hasCompleted(service, context)
   const mayComplete = isMeantToEnd(service)
-  return context.view.tasksOfService(service.id).some(task => {
+  return tasks.some(task => {
     if (mayComplete && stateOf(task) === 'complete') return isOfCurrentRun(service, task)
     if (!isTaskDesired(task) || !isTaskLive(task)) return false
     const hasRequiredState = condition === 'healthy' ? isTaskServing(task) : isAtLeast(stateOf(task), 'starting')
@@ -84,7 +90,7 @@ function hasCompleted(
 }
 
 /** Whether the task is part of the job's present run: each update starts another one. */
-function isOfCurrentRun(service: Service, task: Task): boolean {
+export function isOfCurrentRun(service: Service, task: Task): boolean {
   return !isJobMode(serviceMode(service)) || task.jobIteration === (service.jobStatus?.iteration ?? 0)
 }
 

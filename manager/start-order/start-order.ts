@@ -1,6 +1,7 @@
 import type { Service, Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { WAIT_VERBS } from '../../src/api/swarm/status-messages.ts'
 import {
@@ -9,12 +10,23 @@ import {
   isJobMode,
   isStarted,
   isTaskDesired,
+  isTaskHealthy,
+  isUnplaced,
   serviceMode,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { rolloutOf } from '../store/rollout.ts'
-import { hasGivenUp, isMeantToEnd, isMet, isMigration, whenCompleted, type DependencyContext } from './condition.ts'
+import { hasVersionOfSpec, haveSameVersion } from '../store/task-version.ts'
+import {
+  hasGivenUp,
+  isMeantToEnd,
+  isMet,
+  isMigration,
+  isOfCurrentRun,
+  whenCompleted,
+  type DependencyContext,
+} from './condition.ts'
 import { dependenciesOf, findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
 
 /**
@@ -24,6 +36,18 @@ import { dependenciesOf, findDependencies, findDependencyPath, type FoundDepende
 const JOB_UPDATE_GRACE_MS = 3_000
 
 /**
+ * What a start waits for, besides the conditions of the dependencies that keep running.
+ * - `first`, of a version that has not started yet: jobs, and the updates of dependencies.
+ * - `handover`, of an update that has begun: the updates of dependencies. The old task serves meanwhile.
+ * - `restart`: nothing else, because the replica is down.
+ */
+type Start = 'first' | 'handover' | 'restart'
+
+interface StartContext extends DependencyContext {
+  readonly start: Start
+}
+
+/**
  * Evaluates one service's dependencies during one reconciliation (D-985). A "job" here is any dependency that has to
  * complete, such as a migration. Returned texts complete the phrase "waits for". Created only for services that have
  * dependencies.
@@ -31,10 +55,11 @@ const JOB_UPDATE_GRACE_MS = 3_000
 export class StartOrder {
   readonly #service: Service
   readonly #context: DependencyContext
-  /** Versions of which a task has reached a node: restarts of these do not wait for jobs. */
-  readonly #startedVersions: ReadonlySet<number>
-  /** Cached results of findAwaited(), by `isRestart`. */
-  readonly #awaited = new Map<boolean, string | undefined>()
+  /** The tasks that have reached a node, one for each version number. */
+  readonly #started: readonly Task[]
+  readonly #isCurrentStarted: boolean
+  /** Cached results of findAwaited(). */
+  readonly #awaited = new Map<Start, string | undefined>()
   #lookAgainMs = Infinity
 
   private constructor(service: Service, context: Omit<DependencyContext, 'lookAgainAt'>) {
@@ -45,12 +70,11 @@ export class StartOrder {
         this.#lookAgainMs = Math.min(this.#lookAgainMs, atMs)
       },
     }
-    this.#startedVersions = new Set(
-      context.view
-        .tasksOfService(service.id)
-        .filter(task => wasOnNode(task))
-        .map(task => this.#versionOf(task)),
-    )
+    const started = context.view
+      .tasksOfService(service.id)
+      .filter(task => wasOnNode(task) && isOfCurrentRun(service, task))
+    this.#started = [...new Map(started.map(task => [task.specVersion, task])).values()]
+    this.#isCurrentStarted = started.some(task => context.isCurrent(service, task))
   }
 
   /** Returns undefined for a service without dependencies. */
@@ -74,15 +98,26 @@ export class StartOrder {
     // A task does not wait if it starts beside one that is leaving its node (`besideSinceMs`) or being rebalanced.
     const { besideSinceMs, moveReason, waitForPredecessor } = task.restart ?? {}
     if ((besideSinceMs !== undefined && !waitForPredecessor) || moveReason !== undefined) return undefined
-    return this.#awaitedServices(
-      this.#hasWaited(task) || this.#isRollback || this.#startedVersions.has(this.#versionOf(task)),
+    if (!this.#hasWaited(task) && !this.#isRollback && !this.hasVersionStarted(task))
+      return this.#awaitedServices('first')
+    const old = task.restart?.byUpdate === true ? this.#context.view.get('task', task.restart.predecessorId) : undefined
+    return this.#awaitedServices(old !== undefined && isTaskDesired(old) && isTaskHealthy(old) ? 'handover' : 'restart')
+  }
+
+  /** Whether a task of this one's version has reached a node. The history may no longer have that task. */
+  hasVersionStarted(task: Task): boolean {
+    if (!isOfCurrentRun(this.#service, task)) return false
+    if (this.#context.isCurrent(this.#service, task)) return this.#isCurrentStarted
+    const good = task.restart === undefined ? undefined : lastGoodOf(this.#service)?.spec
+    return (
+      this.#started.some(other => haveSameVersion(task, other)) || (good !== undefined && hasVersionOfSpec(task, good))
     )
   }
 
   /** The services that an update waits for before it replaces the first task. Until then the old tasks serve. */
   awaitedByUpdate(status: UpdateStatus | undefined): string | undefined {
-    if (status?.state !== 'updating' || this.#hasBegun(status.startedAtMs)) return this.#awaitedServices(true)
-    return this.#awaitedServices(false) ?? this.#jobAboutToBeUpdated(status.startedAtMs)
+    if (status?.state !== 'updating' || this.#hasBegun(status.startedAtMs)) return this.#awaitedServices('handover')
+    return this.#awaitedServices('first') ?? this.#jobAboutToBeUpdated(status.startedAtMs)
   }
 
   /**
@@ -102,8 +137,7 @@ export class StartOrder {
 
   /** A job that the current version waits for, but that has ended without completing. */
   get failedJob(): Service | undefined {
-    if (this.#isRollback || this.#startedVersions.has(this.#service.specVersion) || !this.#awaitedServices(false))
-      return undefined
+    if (this.#isRollback || this.#isCurrentStarted || !this.#awaitedServices('first')) return undefined
     const { view } = this.#context
     return this.#allDependencies()
       .flatMap(({ condition, isOptional, target }) => (condition === 'completed' && !isOptional && target) || [])
@@ -145,10 +179,9 @@ export class StartOrder {
       .some(task => task.restart?.updateStartedAtMs === updateStartedAtMs && this.#hasWaited(task))
   }
 
-  #awaitedServices(isRestart: boolean): string | undefined {
-    if (!this.#awaited.has(isRestart))
-      this.#awaited.set(isRestart, findAwaited(this.#service, { ...this.#context, isRestart }))
-    return this.#awaited.get(isRestart)
+  #awaitedServices(start: Start): string | undefined {
+    if (!this.#awaited.has(start)) this.#awaited.set(start, findAwaited(this.#service, { ...this.#context, start }))
+    return this.#awaited.get(start)
   }
 
   #jobAboutToBeUpdated(sinceMs: number): string | undefined {
@@ -161,15 +194,6 @@ export class StartOrder {
     if (job === undefined) return undefined
     lookAgainAt(sinceMs + JOB_UPDATE_GRACE_MS)
     return `${job.fullName} (it may be updated too)`
-  }
-
-  /**
-   * The task's spec version: the current one if its spec is equivalent, and -1 for an earlier iteration of a Swarm job.
-   */
-  #versionOf(task: Task): number {
-    const { specVersion, jobStatus } = this.#service
-    if (isJobMode(serviceMode(this.#service)) && task.jobIteration !== jobStatus?.iteration) return -1
-    return this.#context.isCurrent(this.#service, task) ? specVersion : task.specVersion
   }
 }
 
@@ -211,18 +235,14 @@ function updatedMs(view: StoreView, service: Service): number {
 /**
  * The services that have to be ready before the service's tasks start, as text that follows "waits for"; undefined if
  * there are none. Two services that wait for each other, as after a rollback, do not wait.
- * @param isRestart whether its version was started before: jobs that had to complete for that need not run again
  */
-function findAwaited(
-  service: Service,
-  options: DependencyContext & { readonly isRestart: boolean },
-): string | undefined {
+function findAwaited(service: Service, options: StartContext): string | undefined {
+  const isFirst = options.start === 'first'
   const directDependencies = findDependencies(options.view, service)
   const missing = (all: readonly FoundDependency[]): readonly string[] =>
     all.flatMap(dependency => whatIsMissing(service, dependency, options) ?? [])
-  const direct = missing(directDependencies.filter(each => !options.isRestart || delaysRestart(service, each, options)))
-  const awaited =
-    direct.length > 0 || options.isRestart ? direct : missing(transitiveJobs(options.view, directDependencies))
+  const direct = missing(directDependencies.filter(each => isFirst || delaysRestart(service, each, options)))
+  const awaited = direct.length > 0 || !isFirst ? direct : missing(transitiveJobs(options.view, directDependencies))
   return awaited.length === 0 ? undefined : [...new Set(awaited)].join(' and ')
 }
 
@@ -251,11 +271,11 @@ function transitiveJobs(view: StoreView, dependencies: readonly FoundDependency[
   return jobs
 }
 
-function whatIsMissing(service: Service, dependency: FoundDependency, context: DependencyContext): string | undefined {
+function whatIsMissing(service: Service, dependency: FoundDependency, context: StartContext): string | undefined {
   const { target, condition, fullName, isOptional } = dependency
   if (target === undefined) return isOptional ? undefined : `${fullName} (there is no such service yet)`
   if (isMet(condition, target, context))
-    return wouldCutShort(service, dependency, context)
+    return awaitsUpdate(service, dependency, context)
       ? `${fullName} ${WAIT_VERBS[condition]} after its update`
       : undefined
   const hasFailed = hasGivenUp(target, context.view)
@@ -269,15 +289,23 @@ function whatIsMissing(service: Service, dependency: FoundDependency, context: D
   return hasFailed ? `${what} (it has failed)` : what
 }
 
-/** Whether the service is a migration, and a running update is yet to stop tasks of this dependency. */
-function wouldCutShort(service: Service, { target, condition }: FoundDependency, context: DependencyContext): boolean {
-  const { view, isCurrent } = context
-  if (target === undefined || condition === 'completed' || !isMeantToEnd(service)) return false
-  if (rolloutOf(target).state !== 'running' || target.updateStatus?.state.endsWith('paused') === true) return false
-  const isOutgoing = (task: Task): boolean => isStarted(task) && !isCurrent(target, task)
-  return (
-    view.tasksOfService(target.id).some(isOutgoing) &&
-    isMigration(view, service) &&
-    findDependencyPath(view, target, service) === undefined
-  )
+/**
+ * Whether the start waits for a running update of the dependency, which counts only in the version that will stay. One
+ * task of that version is enough. A migration waits for all, because it must not lose its connection halfway.
+ */
+function awaitsUpdate(service: Service, { target, condition }: FoundDependency, context: StartContext): boolean {
+  const { view, isCurrent, start } = context
+  if (target === undefined || condition === 'completed' || !isBeingUpdated(target)) return false
+  if (findDependencyPath(view, target, service) !== undefined) return false
+  const tasks = view.tasksOfService(target.id)
+  if (isMigration(view, service)) return tasks.some(task => isStarted(task) && !isCurrent(target, task))
+  const staying = tasks.filter(task => isCurrent(target, task))
+  // A new task that finds no node may need a port or memory that this service frees only by its own update.
+  const lacksNode = (task: Task): boolean => isTaskDesired(task) && stateOf(task) === 'pending' && isUnplaced(task)
+  return start !== 'restart' && !isMet(condition, target, context, staying) && !staying.some(lacksNode)
+}
+
+/** The old tasks of a paused or failed update stay until a user acts. */
+function isBeingUpdated(service: Service): boolean {
+  return rolloutOf(service).state === 'running' && service.updateStatus?.state.endsWith('paused') !== true
 }

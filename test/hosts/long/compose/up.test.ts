@@ -192,6 +192,27 @@ test('a short migration runs again when it changes, and a rollback after its fai
   assert.match(await migrating.shoal(1, 'up'), /was rolled back to revision 2/)
 })
 
+test('after a change of a shared variable, an application starts only when its new database is healthy', async () => {
+  const base = 'image: busybox, init: true, restart: always, stop_grace_period: 1s, env_file: [.env]'
+  const file = `services:
+  db:
+    { ${base}, volumes: ["data:/data"],
+      command: [sh, -c, "echo $$RELEASE >/data/index.html; sleep 2; exec httpd -f -p 5432 -h /data"],
+      healthcheck: { test: "wget -qO- 127.0.0.1:5432", interval: 1s, start_period: 30s } }
+  app:
+    { ${base}, depends_on: { db: { condition: service_healthy } },
+      command: [sh, -c, "wget -qO /found db:5432 && exec sleep 600"] }
+volumes: { data: {} }
+`
+  const sharing = developer.folder('sharing', { 'compose.yaml': file })
+  for (const release of ['1', '2']) {
+    sharing.save({ '.env': `RELEASE=${release}\n` })
+    await sharing.shoal(0, 'up')
+    assert.equal(await sharing.shoal(0, 'compose', 'exec', 'app', 'cat', '/found'), `${release}\n`)
+  }
+  assert.doesNotMatch(await lab.ok(1, 'service', 'ps', 'sharing_app'), /Failed/)
+})
+
 test('the output of a failing health check is shown, and the remedy for a port that is taken', async () => {
   const check = 'healthcheck: { test: "echo port closed; false", interval: 100ms, retries: 1 }'
   const web = (keys: string): string => `services: { web: { image: busybox, init: true, command: sleep 900, ${keys} } }`

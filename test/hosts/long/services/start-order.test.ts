@@ -18,7 +18,7 @@ before(async () => {
 after(async () => dispose(lab))
 
 /** Each writes a line when it begins its work; the database needs a while for that. */
-const stackOf = (folder: string, version: number): string => `
+const stackOf = (folder: string, version: number, migrationSeconds: number): string => `
 version: "3.8"
 services:
   web:
@@ -33,7 +33,7 @@ services:
       labels: { shoal.depends-on: "db:healthy,migrate:completed" }
   migrate:
     image: busybox
-    command: sh -c 'sleep 1; echo migrate ${version} >>/log/order'
+    command: sh -c 'sleep ${migrationSeconds}; echo migrate ${version} >>/log/order'
     volumes: ["${folder}:/log"]
     deploy:
       mode: replicated-job
@@ -50,10 +50,10 @@ services:
 const order = (): string => join(lab.folder, 'order')
 const lines = (): readonly string[] => readFileSync(order(), 'utf8').trim().split('\n')
 
-async function deploy(version: number): Promise<void> {
+async function deploy(version: number, migrationSeconds = 1): Promise<void> {
   writeFileSync(order(), '')
   const file = join(lab.folder, 'shop.yaml')
-  writeFileSync(file, stackOf(lab.folder, version))
+  writeFileSync(file, stackOf(lab.folder, version, migrationSeconds))
   await lab.ok(1, 'stack', 'deploy', '--detach=true', '--resolve-image', 'never', '-c', file, 'shop')
 }
 
@@ -106,4 +106,18 @@ test('tasks of a host that lost power wait until the database, which was on it t
   const found = await untilAllRun(all => all.filter(line => line !== '').length >= lost)
   t.diagnostic(`h${host} lost ${lost} tasks; then began ${found.join(', ')}`)
   assert.equal(found[0], 'db')
+})
+
+test('a web server that crashes during a migration returns in its old version, also after a new label', async () => {
+  await lab.ok(1, 'service', 'update', '--detach=false', '--label-add', 'owner=sales', 'shop_web')
+  await deploy(3, 600)
+  await eventually('the update waits', SOON_MS, async () => {
+    const message = await lab.ok(1, 'service', 'inspect', '--format', '{{json .UpdateStatus}}', 'shop_web')
+    return message.includes('waits for shop_migrate to complete') ? true : undefined
+  })
+  const nodes = await lab.ok(1, 'service', 'ps', '-f', 'desired-state=running', '--format', '{{.Node}}', 'shop_web')
+  const host = Number(nodes.slice(1, 2))
+  const [container = ''] = (await lab.ok(host, 'ps', '-q', '-f', 'name=shop_web')).split('\n')
+  await lab.ok(host, 'kill', container)
+  assert.deepEqual(await untilAllRun(found => found.includes('web 2')), ['web 2'])
 })
