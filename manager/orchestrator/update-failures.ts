@@ -1,7 +1,7 @@
 /** Decides whether a running update has failed, from the verdicts of its tasks. */
 import type { Task } from '../../src/api/generated/objects.ts'
 import type { FailureAction } from '../../src/api/generated/specs.ts'
-import { hasFailedByItself, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
 import { dueToFailure, dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
 import { nextImageOf } from './awaited-images.ts'
@@ -48,10 +48,10 @@ export function isOnTrial(plan: ServicePlan, slot: Slot): boolean {
   return task?.restart !== undefined && !plan.isDirty(task) && failuresIn(plan, slot).length === 0
 }
 
-/** The slot's task of the present version, if it has failed and nothing takes its place. */
+/** The slot's task of the present version, if it has failed or was stopped, and nothing takes its place. */
 export function abandonedTaskOf(plan: ServicePlan, slot: Slot): Task | undefined {
   const task = slot.live.length > 0 ? undefined : youngest(slot)
-  return task !== undefined && hasFailedByItself(task) && !plan.isDirty(task) ? task : undefined
+  return task !== undefined && stateOf(task) !== 'complete' && !plan.isDirty(task) ? task : undefined
 }
 
 /**

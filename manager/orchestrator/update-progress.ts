@@ -61,9 +61,10 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
     return failuresIn(plan, slot).length > 0 && !isTaskServing(currentTaskOf(plan, slot) ?? {})
   }
   // A slot whose task has failed for good will never pass, so the update need not wait for its deadline.
-  const awaited = unfinished.filter(slot => !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
+  const isAnyAlive = slots.some(slot => abandonedTaskOf(plan, slot) === undefined)
+  const awaited = unfinished.filter(slot => !isAnyAlive || !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
   if (awaited[0] !== undefined && !awaited.includes(undefined))
-    return failUpdate(plan, configOf(plan.service).failureAction, dueToFailure(awaited[0]))
+    return failUpdate(plan, configOf(plan.service).failureAction, dueToEnd(awaited[0]))
   const isAnyLeft = unfinished.length > 0 && (unfinished.length === slots.length || !unfinished.every(isTolerated))
   if (isAnyLeft || plan.waitsUntil(watchEndMs(plan))) {
     if (before.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
@@ -87,6 +88,11 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   const { lastGood: _, ...proven } = plan.service
   const updateStatus = { ...status, state, message, completedAtMs: plan.nowMs } as const
   plan.updateService({ ...(slots.length > 0 ? proven : plan.service), updateStatus })
+}
+
+/** A task that the cluster has stopped, as for a drain, is not blamed. */
+function dueToEnd(task: Task): string {
+  return hasEndedByItself(task) ? dueToFailure(task) : `because task ${task.id} was stopped, and is not restarted`
 }
 
 /** Until when the end of one of the update's serving tasks would count as a failure. */
@@ -122,7 +128,7 @@ function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots:
   const again = failureAction === 'continue' ? undefined : plan.tasks().findLast(hasFailedAgain)
   const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
   const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])
-  if (failed !== undefined) failUpdate(plan, failureAction, dueToFailure(failed))
+  if (failed !== undefined) failUpdate(plan, failureAction, dueToEnd(failed))
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */
