@@ -9,7 +9,7 @@ import { isNodeDead } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { isPaused, type Slot } from './slots.ts'
-import { waitsForStop } from './stop-gate.ts'
+import { needsPlaceOfPredecessor, waitsForStop } from './stop-gate.ts'
 
 export interface Roles {
   /** The task that has the slot. It never waits for its successor. */
@@ -75,5 +75,7 @@ function mayRelieve(plan: ServicePlan, holder: Task, successor: Task): boolean {
   if (haveSameVersion(holder, successor) || (template.spec && hasVersionOfSpec(successor, template.spec))) return true
   if (plan.isDirty(successor)) return isTaskHealthy(successor) || hasLastGoodSpec(plan, successor)
   if (template === plan.service) return true
-  return !hasFailedUpdate(plan.service) && !isUnplaced(successor) && plan.fallback.mayStop(holder)
+  // The place that the holder would free is on the node that it has to leave.
+  const lacksNode = isUnplaced(successor) || needsPlaceOfPredecessor(successor)
+  return !hasFailedUpdate(plan.service) && !lacksNode && plan.fallback.mayStop(holder)
 }
