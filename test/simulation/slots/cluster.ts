@@ -1,5 +1,5 @@
 /**
- * A cluster with one service, as an immutable value. The orchestrator, the reaper, the scheduler and the user's
+ * A cluster with a few services, as an immutable value. The orchestrator, the reaper, the scheduler and the user's
  * commands are the product's. The allocator and the agents are models.
  */
 import { ServiceReconciler } from '../../../manager/orchestrator/service-reconciler.ts'
@@ -16,9 +16,8 @@ import type { Service, Task, TaskState, TaskStatus } from '../../../src/api/gene
 import { CAPABILITY } from '../../../src/api/swarm/capability.ts'
 import { fetchReportOf, nextImagesOf } from '../../../src/api/swarm/next-images.ts'
 import { hasStopped, isTaskDesired, occupiesNode, stateOf } from '../../../src/api/swarm/task-state.ts'
-import { CRASH_MS, specOf, type Scenario } from './scenario.ts'
+import { CRASH_MS, dependencySpecs, MIGRATION, MIGRATION_MS, specOf, WEB, type Scenario } from './scenario.ts'
 
-export const SERVICE_ID = 's'
 const START_MS = 1_700_000_000_000
 /** Rounds of the control loops after which a cluster that still changes counts as unstable. */
 const ROUNDS_MAX = 30
@@ -29,20 +28,20 @@ export interface Cluster {
   readonly scenario: Scenario
   readonly view: StoreState
   readonly nowMs: number
-  /** When the orchestrator has asked to decide again. */
-  readonly alarmMs: number
+  /** By service: when the orchestrator has asked to decide again. */
+  readonly alarmsMs: Readonly<Record<string, number>>
   readonly taskCount: number
   /** By node id: since when it is drained. */
   readonly drainedAtMs: Readonly<Record<string, number>>
 }
 
 /** Sees each decision of the orchestrator. */
-export type DecisionObserver = (before: Cluster, after: Cluster) => void
+export type DecisionObserver = (before: Cluster, after: Cluster, serviceId: string) => void
 
 export class Unstable extends Error {}
 
-export function serviceOf({ view }: Cluster): Service {
-  const service = view.get('service', SERVICE_ID)
+export function serviceOf({ view }: Cluster, id = WEB): Service {
+  const service = view.get('service', id)
   if (service === undefined) throw new Error('the service is gone')
   return service
 }
@@ -51,20 +50,22 @@ export function versionOf({ spec }: Pick<Task, 'spec'>): string {
   return spec?.container?.image ?? ''
 }
 
+export function slotOf(task: Task): string {
+  return task.slot === 0 ? task.nodeId : String(task.slot)
+}
+
 /** A cluster in which version `a` has run well. */
 export function runningCluster(scenario: Scenario): Cluster {
-  const empty = { scenario, view: StoreState.empty(), nowMs: START_MS, alarmMs: 0, taskCount: 0, drainedAtMs: {} }
+  const empty = { scenario, view: StoreState.empty(), nowMs: START_MS, alarmsMs: {}, taskCount: 0, drainedAtMs: {} }
   let cluster = change(empty, tx => {
     for (let number = 1; number <= (scenario.mode === 'global' ? scenario.slots : 3); number++) {
       const id = `n${number}`
       const description = { hostname: id, capability: CAPABILITY, resources: { nanoCpus: 1e9, memoryBytes: 2 ** 30 } }
       tx.create('node', make('Node', { id, description, status: { state: 'ready' }, spec: { availability: 'active' } }))
     }
-    const [spec, rollout] = [
-      specOf(scenario, 'a', scenario.slots),
-      { state: 'running', startedAtMs: START_MS } as const,
-    ]
-    tx.create('service', make('Service', { id: SERVICE_ID, spec, rollout, lastGood: {} }))
+    const rollout = { state: 'running', startedAtMs: START_MS } as const
+    for (const spec of [specOf(scenario, 'a', scenario.slots), ...dependencySpecs(scenario, 'a')])
+      tx.create('service', make('Service', { id: spec.annotations?.name, spec, rollout, lastGood: {} }))
   })
   for (let next = proceed(cluster); next !== undefined; next = proceed(next)) cluster = next
   return cluster
@@ -73,51 +74,55 @@ export function runningCluster(scenario: Scenario): Cluster {
 /** Makes a change, and lets the control loops react until they have nothing left to do at this instant. */
 export function change(start: Cluster, write: (tx: StoreTx) => void, observe?: DecisionObserver): Cluster {
   let cluster = start
-  let isAsked = cluster.alarmMs <= cluster.nowMs
+  const asked = new Set(Object.keys(start.alarmsMs).filter(id => (start.alarmsMs[id] ?? 0) <= start.nowMs))
   let taskCount = cluster.taskCount
   const orchestrator = new ServiceReconciler({ createId: () => `t${String(++taskCount).padStart(4, '0')}` })
   const reaper = new TaskReaper()
-  const concerns = (keys: Iterable<string>): boolean => [...keys].includes(SERVICE_ID)
   const apply = (step: (tx: StoreTx) => void): void => {
     const { view, changes } = commit(cluster, step)
     if (changes.length === 0) return
     cluster = { ...cluster, view, taskCount }
-    isAsked ||= changes.some(each => concerns(orchestrator.keysOf(each, view)))
+    for (const each of changes) for (const id of orchestrator.keysOf(each, view)) asked.add(id)
+  }
+  const decide = (id: string): void => {
+    const before = cluster
+    const { writes, wakeAtMs = Infinity } = orchestrator.decide(cluster.view, id, cluster.nowMs)
+    cluster = { ...cluster, alarmsMs: { ...cluster.alarmsMs, [id]: wakeAtMs } }
+    if (wakeAtMs > cluster.nowMs) asked.delete(id)
+    if (writes.length > 0) apply(tx => applyWrites(tx, writes))
+    observe?.(before, cluster, id)
   }
   apply(write)
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const before = cluster
-    if (isAsked) {
-      const { writes, wakeAtMs = Infinity } = orchestrator.decide(cluster.view, SERVICE_ID, cluster.nowMs)
-      cluster = { ...cluster, alarmMs: wakeAtMs }
-      isAsked = wakeAtMs <= cluster.nowMs
-      if (writes.length > 0) apply(tx => applyWrites(tx, writes))
-      observe?.(before, cluster)
-    }
-    const reaped = reaper.decide(cluster.view, SERVICE_ID, cluster.nowMs).writes
+    // A dependent decides first, before the update of its dependency has a status.
+    for (const id of [...asked].sort().reverse()) decide(id)
+    const reaped = cluster.view
+      .list('service')
+      .flatMap(({ id }) => reaper.decide(cluster.view, id, cluster.nowMs).writes)
     if (reaped.length > 0) apply(tx => applyWrites(tx, reaped))
     if (hasTaskIn(cluster, 'new')) apply(tx => allocate(tx, cluster))
     if (hasTaskIn(cluster, 'pending')) apply(tx => schedule(tx, cluster))
-    if (!isAsked && cluster.view === before.view) return cluster
+    if (asked.size === 0 && cluster.view === before.view) return cluster
   }
   throw new Unstable(`the control loops still write after ${ROUNDS_MAX} rounds`)
 }
 
 /**
  * What happens next if nobody interferes: each agent takes one step with each task, or else time passes until the next
- * alarm or crash that changes something. Undefined if nothing ever will.
+ * alarm or end of a task that changes something. Undefined if nothing ever will.
  */
 export function proceed(cluster: Cluster, observe?: DecisionObserver): Cluster | undefined {
-  const tasks = cluster.view.tasksOfService(SERVICE_ID).filter(task => hasAgent(cluster, task))
+  const tasks = cluster.view.list('task').filter(task => hasAgent(cluster, task))
   const reports = tasks.flatMap(task => [nextStatus(cluster, task) ?? []].flat().map(status => ({ task, status })))
   if (reports.length > 0)
     return change(cluster, tx => reports.forEach(({ task, status }) => report(tx, cluster, task, status)), observe)
-  const crashMs = Math.min(...tasks.map(crashAtMs))
+  const endMs = Math.min(...tasks.map(endsAtMs))
   for (let later = cluster; ;) {
-    const nowMs = Math.min(later.alarmMs, crashMs)
+    const nowMs = Math.min(...Object.values(later.alarmsMs), endMs)
     if (nowMs > cluster.nowMs + QUIET_MS) return undefined
     later = change({ ...later, nowMs }, () => undefined, observe)
-    if (later.view !== cluster.view || nowMs === crashMs) return later
+    if (later.view !== cluster.view || nowMs === endMs) return later
   }
 }
 
@@ -131,12 +136,13 @@ export function report(tx: StoreTx, { nowMs }: Cluster, task: Task, news: Partia
 }
 
 function nextStatus(cluster: Cluster, task: Task): Partial<TaskStatus> | undefined {
-  const [state, version, service] = [stateOf(task), versionOf(task), serviceOf(cluster)]
+  const [state, version, service] = [stateOf(task), versionOf(task), serviceOf(cluster, task.serviceId)]
   if (!isTaskDesired(task)) return { state: 'shutdown' }
   if (state === 'assigned') return version === 'missing' ? { state: 'rejected', err: 'no image' } : { state: 'ready' }
   if (state === 'ready' && task.desiredState === 'running')
-    return { state: version === 'stuck' ? 'starting' : 'running' }
-  if (crashAtMs(task) <= cluster.nowMs) return { state: 'failed', err: 'crashed' }
+    return { state: version === 'stuck' && task.serviceId !== MIGRATION ? 'starting' : 'running' }
+  if (endsAtMs(task) <= cluster.nowMs)
+    return version === 'crashes' ? { state: 'failed', err: 'crashed' } : { state: 'complete' }
   const { specVersion, spec, updateStatus } = service
   const pulls = nextImagesOf(service, task, cluster.view.get('node', task.nodeId)).length > 0
   if (!pulls || fetchReportOf(service, task) !== undefined) return undefined
@@ -144,18 +150,18 @@ function nextStatus(cluster: Cluster, task: Task): Partial<TaskStatus> | undefin
   return { fetched: { specVersion, hasImages, resumedAtMs: updateStatus?.failuresAcceptedAtMs } }
 }
 
-function crashAtMs(task: Task): number {
-  const crashes = versionOf(task) === 'crashes' && stateOf(task) === 'running'
-  return crashes ? (task.status?.appliedAtMs ?? 0) + CRASH_MS : Infinity
+function endsAtMs(task: Task): number {
+  const runMs = versionOf(task) === 'crashes' ? CRASH_MS : task.serviceId === MIGRATION ? MIGRATION_MS : Infinity
+  return stateOf(task) === 'running' ? (task.status?.appliedAtMs ?? 0) + runMs : Infinity
 }
 
 function hasTaskIn({ view }: Cluster, state: TaskState): boolean {
-  return view.tasksOfService(SERVICE_ID).some(task => stateOf(task) === state)
+  return view.list('task').some(task => stateOf(task) === state)
 }
 
 /** A scarce subnet has one address for each slot that the service began with. */
 function allocate(tx: StoreTx, { scenario, nowMs }: Cluster): void {
-  const tasks = tx.tasksOfService(SERVICE_ID).filter(task => !hasStopped(task))
+  const tasks = tx.list('task').filter(task => !hasStopped(task))
   const waiting = tasks.filter(task => stateOf(task) === 'new')
   let free = scenario.scarce === 'addresses' ? scenario.slots - (tasks.length - waiting.length) : Infinity
   for (const task of waiting) {

@@ -8,7 +8,7 @@ import { STORIES } from './stories.ts'
 
 const MAIN = fileURLToPath(new URL('main.js', import.meta.url))
 /** An exploration that has become shallow proves nothing. */
-const STATES_MIN = 60_000
+const STATES_MIN = 150_000
 
 function runMain(...args: readonly string[]): Promise<{ readonly hasFailed: boolean; readonly output: string }> {
   return new Promise(resolve => {

@@ -5,8 +5,9 @@
 import { proceed, runningCluster, Unstable, type Cluster } from './cluster.ts'
 import { describeState } from './describe.ts'
 import { eventsIn } from './events.ts'
-import { checkDecision, checkRest, liveTasks, Violation } from './invariants.ts'
-import { findScenario, scenarioText, type Scenario } from './scenario.ts'
+import { checkEnding, checkRest, checkStops, liveTasks, Violation } from './invariants.ts'
+import { findScenario, scenarioText, WEB, type Scenario } from './scenario.ts'
+import { checkRestarts, checkStarts } from './start-order.ts'
 import { checkWaits } from './waits.ts'
 
 const STEPS_MAX = 1_000
@@ -16,6 +17,8 @@ export interface Depth {
   readonly events: number
   /** How many of them may be other events than updates and rollbacks. */
   readonly others: number
+  /** The names of the events that may happen; by default all. */
+  readonly only?: RegExp
 }
 
 export interface Story {
@@ -55,7 +58,8 @@ export function explore(scenario: Scenario, depth: Depth, stopsAtFault = false):
         seen.set(state, others)
         for (const { name, kind, happen } of events < depth.events ? eventsIn(cluster) : []) {
           const visit = { steps: [...steps, count, name], others: others + Number(kind !== 'update') }
-          if (visit.others <= depth.others) next.push({ ...visit, reach: () => happen(checkDecision) })
+          if (visit.others <= depth.others && depth.only?.test(name) !== false)
+            next.push({ ...visit, reach: () => happen(checkDecision) })
         }
         return true
       })
@@ -107,6 +111,7 @@ function follow(
       if (earlier === undefined && !visit(cluster, state, count)) return undefined
       path.set(state, cluster)
       checkWaits(cluster)
+      checkRestarts(cluster)
       const next = proceed(cluster, checkDecision)
       const isLoop = earlier !== undefined && earlier.taskCount < cluster.taskCount
       if (next === undefined || isLoop) {
@@ -119,4 +124,12 @@ function follow(
     if (error instanceof Violation || error instanceof Unstable) return error.message
     throw error
   }
+}
+
+function checkDecision(before: Cluster, after: Cluster, serviceId: string): void {
+  if (before.view === after.view) return
+  checkStarts(before, after, serviceId)
+  if (serviceId !== WEB) return
+  checkStops(before, after)
+  checkEnding(before, after)
 }

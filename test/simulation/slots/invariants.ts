@@ -1,10 +1,17 @@
 /** What must hold in every state. These checks read none of the fields in which the orchestrator keeps its verdicts. */
 import type { Task } from '../../../src/api/generated/objects.ts'
 import { replicasOf } from '../../../src/api/swarm/defaults.ts'
-import { isTaskHealthy, isTaskServing, occupiesNode, occupiesSlot, stateOf } from '../../../src/api/swarm/task-state.ts'
+import {
+  isTaskHealthy,
+  isTaskServing,
+  isTerminal,
+  occupiesNode,
+  occupiesSlot,
+  stateOf,
+} from '../../../src/api/swarm/task-state.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { SERVICE_ID, serviceOf, versionOf, type Cluster } from './cluster.ts'
-import { isGood, MONITOR_MS, orderOf } from './scenario.ts'
+import { serviceOf, slotOf, versionOf, type Cluster } from './cluster.ts'
+import { isGood, MIGRATION, MONITOR_MS, orderOf, WEB } from './scenario.ts'
 
 /** The deadlines of a drain, as guarantees.md states them. */
 const NO_PLACE_MS = 60_000
@@ -13,36 +20,78 @@ const DRAIN_MS = 300_000
 export class Violation extends Error {}
 
 export function liveTasks({ view }: Cluster): readonly Task[] {
-  return view.tasksOfService(SERVICE_ID).filter(occupiesSlot)
+  return view.tasksOfService(WEB).filter(occupiesSlot)
 }
 
-/** Judges one decision of the orchestrator. */
-export function checkDecision(before: Cluster, after: Cluster): void {
-  if (before.view === after.view) return
+/** Judges the tasks that one decision stops. */
+export function checkStops(before: Cluster, after: Cluster): void {
   const live = liveTasks(after)
   for (const task of liveTasks(before)) {
     const isStopped = !live.some(({ id }) => id === task.id)
-    const fault = isStopped && isTaskHealthy(task) && isGood(versionOf(task)) && judgeStop(after, task, live)
+    const fault =
+      isStopped && isTaskHealthy(task) && isGood(versionOf(task)) && judgeStop(after, task, live, liveTasks(before))
     if (fault) throw new Violation(`guarantee 2: ${fault}`)
   }
+}
+
+/** Judges how one decision ends an update. */
+export function checkEnding(before: Cluster, after: Cluster): void {
   const [old, { updateStatus, spec }] = [serviceOf(before), serviceOf(after)]
   const isNews = updateStatus?.state !== old.updateStatus?.state
   if (!isNews || updateStatus === undefined) return
   const [tried, kept] = [versionOf({ spec: old.spec?.task }), versionOf({ spec: spec?.task })]
-  if (updateStatus.state.endsWith('completed') && !isGood(kept)) throw new Violation('a bad version has completed')
+  // Without a node, a global service has no slot to try its version in.
+  if (updateStatus.state.endsWith('completed') && !isGood(kept) && wantedSlots(after) > 0)
+    throw new Violation('a bad version has completed')
   if (kept !== tried && !isGood(kept)) throw new Violation('an automatic rollback leads to a bad version')
   const hasStalled = updateStatus.message.includes('no progress') && !updateStatus.state.endsWith('completed')
-  if (hasStalled && isGood(tried) && hasRoom(after)) throw new Violation('a good version has missed its deadline')
+  if (!hasDependencies(before)) return
+  const hasFailed = updateStatus.state.endsWith('paused') || kept !== tried
+  if (hasFailed && !hasStalled && isGood(tried) && isUnharmed(before, tried))
+    throw new Violation('a good version has failed, although nothing has happened to its tasks')
+  if (!hasStalled) return
+  if (isGood(tried) && hasRoom(after)) throw new Violation('a good version has missed its deadline')
+  if (liveTasks(before).every(task => isTaskHealthy(task) && versionOf(task) !== tried) && activeNodes(after) > 0)
+    throw new Violation('an update has waited for its deadline without a task that could start')
 }
 
-function judgeStop(cluster: Cluster, task: Task, others: readonly Task[]): string | false {
+function isUnharmed({ view, drainedAtMs }: Cluster, version: string): boolean {
+  const isHarmed = (task: Task): boolean =>
+    stateOf(task) === 'failed' || task.nodeId in drainedAtMs || view.get('node', task.nodeId)?.status?.state === 'down'
+  return !view.tasksOfService(WEB).some(task => versionOf(task) === version && isHarmed(task))
+}
+
+/** Whether the services that the explored one depends on are as it needs them. */
+export function hasDependencies({ view }: Cluster): boolean {
+  return view.list('service').every(({ id, spec }) => {
+    const tasks = view.tasksOfService(id)
+    if (id !== MIGRATION)
+      return id === WEB || tasks.some(task => occupiesSlot(task) && isTaskHealthy(task) && isGood(versionOf(task)))
+    return tasks.some(task => stateOf(task) === 'complete' && versionOf(task) === versionOf({ spec: spec?.task }))
+  })
+}
+
+/** Whether the restart policy may leave the task's slot empty. */
+function mayStayDown({ scenario }: Cluster, { restart }: Task): boolean {
+  return scenario.restart === 'none' || (scenario.restart === 'once' && restart?.byUpdate === false)
+}
+
+/** @param earlier the desired tasks before the decision */
+function judgeStop(cluster: Cluster, task: Task, others: readonly Task[], earlier: readonly Task[]): string | false {
   const node = cluster.view.get('node', task.nodeId)
   const successors = others.filter(other => slotOf(other) === slotOf(task))
   const isDrained = node?.spec?.availability === 'drain'
   const drainedMs = isDrained ? cluster.nowMs - (cluster.drainedAtMs[task.nodeId] ?? 0) : -1
+  // Only an update gives a successor to a task that is not restarted.
+  const wanted = versionOf({ spec: serviceOf(cluster).spec?.task })
+  const isViable = (other: Task): boolean =>
+    versionOf(other) === wanted &&
+    !isTerminal(stateOf(other)) &&
+    (other.nodeId === '' || isActive(cluster, other.nodeId))
+  const hadSuccessor = earlier.some(other => slotOf(other) === slotOf(task) && other.id > task.id && isViable(other))
   const isForced =
     node?.status?.state === 'down' ||
-    (isDrained && task.slot === 0) ||
+    (isDrained && (task.slot === 0 || (mayStayDown(cluster, task) && !hadSuccessor))) ||
     drainedMs >= (successors.some(occupiesNode) ? DRAIN_MS : NO_PLACE_MS)
   if (isForced) return false
   const leavesGap = successors.length > 0 && !successors.some(isTaskHealthy)
@@ -65,7 +114,10 @@ function judgeGap(cluster: Cluster, successors: readonly Task[], others: readonl
   if (!isCrowded && orderOf(scenario, 'b') === 'start-first') return 'a start-first task is stopped first'
   const isInterrupted = (tasks: readonly Task[]): boolean =>
     !tasks.some(isTaskHealthy) && tasks.some(task => wasStoppedFor(cluster, task))
-  return [...groupBy(others, slotOf).values()].filter(isInterrupted).length > 1 && 'two slots are interrupted at once'
+  return (
+    [...groupBy(others, slotOf).values()].filter(isInterrupted).length > scenario.parallelism &&
+    'more slots are interrupted than the parallelism allows'
+  )
 }
 
 /** Whether the task's predecessor served until it had to make way, and has yet to end. */
@@ -84,7 +136,7 @@ export function checkRest(cluster: Cluster, lasting: readonly Task[]): void {
   const { updateStatus, rollout } = serviceOf(cluster)
   if (updateStatus?.state === 'updating' || updateStatus?.state === 'rollback-started' || rollout?.state === 'running')
     throw new Violation('the update never ends')
-  if (lasting.some(task => task.desiredState === 'ready' && occupiesNode(task)))
+  if (lasting.some(task => task.desiredState === 'ready' && occupiesNode(task) && hasDependencies(cluster)))
     throw new Violation('a prepared task waits for ever')
   const slots = [...groupBy(liveTasks(cluster), slotOf).values()]
   if (slots.some(tasks => tasks.filter(isTaskHealthy).length > 1)) throw new Violation('a slot keeps two running tasks')
@@ -92,11 +144,18 @@ export function checkRest(cluster: Cluster, lasting: readonly Task[]): void {
     throw new Violation('a task stays on standby for ever')
   if (lasting.some(task => occupiesNode(task) && !isActive(cluster, task.nodeId)))
     throw new Violation('a task stays on a node that is drained or lost')
-  if (slots.length !== wantedSlots(cluster)) throw new Violation('the number of slots is wrong')
+  if (slots.length > wantedSlots(cluster) || slots.length + finishedSlots(cluster) < wantedSlots(cluster))
+    throw new Violation('the number of slots is wrong')
   const isStranded = (task: Task): boolean => isGood(versionOf(task)) && stateOf(task) !== 'running'
   const isCrowdedOut = cluster.scenario.scarce !== 'nothing' && slots.some(tasks => tasks.length > 1)
-  if (hasRoom(cluster) && !isCrowdedOut && lasting.some(isStranded))
+  if (hasRoom(cluster) && hasDependencies(cluster) && !isCrowdedOut && lasting.some(isStranded))
     throw new Violation('a task of a good version never starts')
+}
+
+/** The slots without a desired task that the restart policy may leave so. */
+function finishedSlots(cluster: Cluster): number {
+  const slots = [...groupBy(cluster.view.tasksOfService(WEB), slotOf).values()]
+  return slots.filter(tasks => !tasks.some(occupiesSlot) && tasks.some(task => mayStayDown(cluster, task))).length
 }
 
 function wantedSlots(cluster: Cluster): number {
@@ -121,8 +180,4 @@ function activeNodes(cluster: Cluster): number {
 function isActive({ view }: Cluster, nodeId: string): boolean {
   const node = view.get('node', nodeId)
   return node?.status?.state === 'ready' && node.spec?.availability === 'active'
-}
-
-function slotOf(task: Task): string {
-  return task.slot === 0 ? task.nodeId : String(task.slot)
 }

@@ -1,4 +1,4 @@
-/** npm run sim:slots: explores the states of a service, and prints a story for each fault. */
+/** npm run sim:slots: explores the states of small services, and prints a story for each fault. */
 import { register } from 'node:module'
 import { parseArgs } from 'node:util'
 import type { Story } from './explore.ts'
@@ -38,7 +38,7 @@ function playOne(story: string): boolean {
 function exploreAll(): boolean {
   const asked = { events: Number(values.events), others: Number(values.others ?? values.events) }
   const passes = values.events === undefined ? usualPasses() : [{ depth: asked, scenarios: allScenarios() }]
-  const only = new RegExp(values.only ?? plant?.scenario ?? '')
+  const only = new RegExp(values.only ?? (plant === undefined ? '' : `^${plant.scenario}$`))
   const total = { states: 0, faults: 0 }
   for (const { depth, scenarios } of passes)
     for (const scenario of scenarios.filter(each => only.test(scenarioText(each)))) {

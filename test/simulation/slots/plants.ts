@@ -9,11 +9,18 @@ export interface Plant {
 }
 
 const STATE = 'manager/orchestrator/slot-state.ts'
+const ORDER = 'manager/start-order/start-order.ts'
 const ROLES = 'manager/orchestrator/slot-roles.ts'
 
 /** Leaves the surplus task in its slot if `condition` holds. */
 function keepsSurplus(condition: string): Edit {
   return { file: STATE, from: 'if (surplus !== undefined)', to: `if (surplus !== undefined && !(${condition}))` }
+}
+
+/** Has a function, whose first argument is the plan, return undefined if `condition` holds. */
+function returnsEarly(file: string, head: string, condition: string): Edit {
+  const body = `{ if (!(${condition})) return unplanted(plan, ...rest) }`
+  return { file, from: `${head}(`, to: `${head}(plan, ...rest) ${body}\nfunction unplanted(` }
 }
 
 /** A stop-first task waits for any other task of its slot that may run, even for its own successor. */
@@ -55,5 +62,55 @@ export const PLANTS: readonly Plant[] = [
       { file: 'manager/scheduler/predecessors.ts', from: 'restart.updateStartedAtMs === startedAtMs', to: 'true' },
     ],
     scenario: '1 replicated mixed pause crashes port',
+  },
+  {
+    name: 'old-database-counts-as-healthy',
+    edits: [{ file: ORDER, from: "return start !== 'restart' &&", to: 'return false &&' }],
+    scenario: '1 replicated start-first rollback crashes nothing needs=database',
+  },
+  {
+    name: 'version-is-its-number',
+    edits: [
+      { file: ORDER, from: 'haveSameVersion(task, other)', to: 'task.specVersion === other.specVersion' },
+      { file: ORDER, from: 'hasVersionOfSpec(task, good)', to: 'false' },
+    ],
+    scenario: '1 replicated start-first pause crashes nothing needs=migration',
+  },
+  {
+    name: 'update-takes-the-slot-of-a-waiting-restart',
+    edits: [
+      {
+        file: 'manager/orchestrator/update-turns.ts',
+        from: 'plan.order?.hasVersionStarted(task) !== true',
+        to: 'true',
+      },
+    ],
+    scenario: '1 replicated start-first pause crashes nothing needs=migration',
+  },
+  {
+    name: 'update-waits-for-an-abandoned-slot',
+    edits: [returnsEarly('manager/orchestrator/update-failures.ts', 'export function abandonedTaskOf', 'true')],
+    scenario: '2 replicated stop-first pause crashes nothing restart=none',
+  },
+  {
+    name: 'continue-waits-without-a-new-task',
+    edits: [
+      returnsEarly(
+        'manager/orchestrator/update-progress.ts',
+        'function failIfHopeless',
+        "plan.service.spec.update.failureAction === 'continue'",
+      ),
+    ],
+    scenario: '2 replicated stop-first continue crashes nothing restart=none',
+  },
+  {
+    name: 'slot-stays-empty-after-giving-way',
+    edits: [returnsEarly(STATE, 'function hasGivenWay', 'true')],
+    scenario: '2 global stop-first pause crashes nothing restart=none parallelism=2',
+  },
+  {
+    name: 'drain-ignores-the-successor-of-an-update',
+    edits: [{ file: 'manager/orchestrator/leave-node.ts', from: 'slot.live.at(-1)?.id !== task.id', to: 'false' }],
+    scenario: '2 replicated start-first pause crashes nothing restart=none',
   },
 ]

@@ -30,4 +30,16 @@ export const STORIES: Readonly<Record<string, Story>> = {
     scenario: '1 replicated mixed pause missing addresses',
     steps: ['update missing', 2, 'resume'],
   },
+  'a drained task stops for a new version that wanted its place, and has no image': {
+    scenario: '3 replicated start-first rollback missing port restart=on-failure parallelism=2',
+    steps: ['update missing', 0, 'drain n1'],
+  },
+  'an update waits for its deadline after a drain has stopped a task that is not restarted': {
+    scenario: '2 replicated stop-first pause crashes nothing restart=none',
+    steps: ['update b', 4, 'drain n1'],
+  },
+  'a resumed update waits for its deadline, although its only slot has given up': {
+    scenario: '1 replicated stop-first continue crashes nothing restart=none',
+    steps: ['update crashes', 6, 'resume'],
+  },
 }
