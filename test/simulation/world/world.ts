@@ -66,7 +66,7 @@ export class World {
   readonly #clients = new Map<Host, RpcClient>()
   readonly #stores = new Map<Host, ObjectStore>()
   readonly #containers = new Map<string, Container>()
-  #outages: readonly Outage[] = []
+  readonly #outages: Outage[] = []
   #faults = 0
   #calmSinceMs = -Infinity
 
@@ -183,7 +183,7 @@ export class World {
    */
   async during(fault: () => Promise<void>, hosts = this.hosts): Promise<void> {
     const outage = { hosts, endMs: Infinity }
-    this.#outages = [...this.#recentOutages, outage]
+    this.#outages.push(outage)
     this.#faults++
     await fault().finally(() => {
       this.#faults--
@@ -206,6 +206,11 @@ export class World {
 
   mayBeDisconnected(host: Host): boolean {
     return this.outagesOf(host) > 0
+  }
+
+  /** Whether a fault may have broken the host's session since that time, or shortly before. */
+  wasHit(host: Host, sinceMs: number): boolean {
+    return this.#outages.some(({ hosts, endMs }) => hosts.includes(host) && sinceMs - endMs < RECOVERY_MS)
   }
 
   /** Whether there has been no fault for this long; by default, none at all. */

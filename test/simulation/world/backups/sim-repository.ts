@@ -27,6 +27,8 @@ export class SimRepository {
   isStalled = false
   /** How often the cluster's state has been restored. */
   restores = 0
+  /** When an outage last made a call fail. */
+  refusedAtMs = -Infinity
   readonly #world: World
   readonly #model: DataModel
   readonly #outages = new Set<{ readonly address: string }>()
@@ -47,7 +49,9 @@ export class SimRepository {
   async reach(address: string, clock: Clock, signal: AbortSignal): Promise<void> {
     do await clock.sleep(this.#world.dice.wide(100, CALL_MS_MAX), signal)
     while (this.isStalled)
-    if ([...this.#outages].some(outage => outage.address === address)) throw failure('the repository does not answer')
+    if (![...this.#outages].some(outage => outage.address === address)) return
+    this.refusedAtMs = this.#world.nowMs
+    throw failure('the repository does not answer')
   }
 
   /** @param write lets the running containers write */

@@ -24,6 +24,7 @@ import { ALERTS } from '../status/feature.ts'
 import type { Story } from '../story.ts'
 import { VOLUMES } from '../volumes/feature.ts'
 import { RECOVERY_MS, type World } from '../world.ts'
+import { Disturbances } from './disturbances.ts'
 import { checkPlan, type Request } from './plan-checks.ts'
 import { RestoreObserver } from './restore-observer.ts'
 import { dataOf, deploy, INDEX, SAVED_STACKS, volumesOf } from './stacks.ts'
@@ -48,13 +49,13 @@ export class Operator implements Observer {
   loss: { readonly story: Story; readonly archive: Archive } | undefined
   readonly #world: World
   readonly #isUsed: boolean
-  /** The last time at which a node was not in service, or a volume was being moved. */
-  #unsettledAtMs = -Infinity
+  readonly #disturbances: Disturbances
 
   constructor(world: World) {
     this.#world = world
     this.#isUsed = world.mentions('"kind":"backup ')
     this.restores = new RestoreObserver(world)
+    this.#disturbances = new Disturbances(world)
   }
 
   get repository(): SimRepository {
@@ -66,8 +67,6 @@ export class Operator implements Observer {
     const world = this.#world
     const { dice } = world
     world.observerOf(ALERTS).noteCause()
-    // The nodes have joined by now.
-    this.#unsettledAtMs = -Infinity
     if (world.lost !== undefined) return
     if (dice.chance(0.25)) this.repository.unsavable.add(INDEX)
     for (const file of SAVED_STACKS) await deploy(world, file)
@@ -93,7 +92,6 @@ export class Operator implements Observer {
 
   onCommit(commit: Commit): void {
     if (!this.#isUsed) return
-    const world = this.#world
     const { before, view, changes } = commit
     const ids = changes.flatMap(({ kind, object }) =>
       kind === 'resource' && object.type === 'backup-run' ? object.name : [],
@@ -104,7 +102,7 @@ export class Operator implements Observer {
     })
     for (const [run, old] of runs) this.#onRun(run, old)
     this.restores.onCommit(commit, runs)
-    if (!isSettled(before)) this.#unsettledAtMs = world.nowMs
+    this.#disturbances.note(before)
   }
 
   /** A cluster that keeps making backups and tests would never be at rest. */
@@ -157,22 +155,23 @@ export class Operator implements Observer {
     const world = this.#world
     const order = { action: 'restore', stack, settings: world.lost ? CLUSTER_SETTINGS : '' } as const
     const beganMs = world.nowMs
-    const isUndisturbed = (): boolean =>
-      world.isCalm(world.nowMs - beganMs + RECOVERY_MS) && this.#unsettledAtMs < beganMs && isSettled(world.view)
     world.log(`shoal backup restore${stack && ` --stack ${stack}`}${backupId && ` --backup ${backupId}`}`)
     const plan = await this.#plan({ ...order, backupId }, undone).catch((error: unknown) => {
       if (!(error instanceof ShoalError) || error.kind === 'internal') throw error
       world.log(`  refused: ${messageOf(error)}`)
       world.count('refused: the plan of a restore')
       // Retention may delete a backup while the plan is made from it.
-      if (isUndisturbed() && !this.#namesDeleted(`${backupId} ${error.message}`))
+      if (!this.#disturbances.haveHit(stack, beganMs) && !this.#namesDeleted(`${backupId} ${error.message}`))
         world.violate(BACKUPS_RESTORE, `a restore without faults is refused: ${error.message}`)
     })
     if (plan === undefined) return undefined
     this.restores.confirm(plan)
     const run = await this.carryOut({ ...order, backupId: plan.choice }, cancelAfterMs)
-    if (run !== undefined && !run.isCancelled && isUndisturbed() && !this.#namesDeleted(run.error))
-      this.restores.checkReturned(plan, run)
+    if (run === undefined || run.isCancelled || this.#namesDeleted(run.error)) return run
+    if (this.#disturbances.haveHit(stack, beganMs, plan)) return run
+    if (!world.isCalm(world.nowMs - beganMs + RECOVERY_MS))
+      world.count('restore: checked in spite of a fault elsewhere')
+    this.restores.checkReturned(plan, run)
     return run
   }
 
@@ -219,11 +218,4 @@ export class Operator implements Observer {
     world.count(`run: ${text}`)
     if (action === 'backup' && stack === '' && !run.isCancelled) void checkFailureShown(world, run)
   }
-}
-
-function isSettled(view: Commit['view']): boolean {
-  return (
-    view.list('node').every(({ spec, status }) => spec?.availability === 'active' && status?.state === 'ready') &&
-    view.list('volume').every(({ move }) => move === undefined || move.isRestore)
-  )
 }

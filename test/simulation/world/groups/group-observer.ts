@@ -3,7 +3,7 @@ import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Task } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { OWNER_STOPPED } from '../../../../src/api/swarm/status-messages.ts'
-import { isTaskDesired, occupiesNode } from '../../../../src/api/swarm/task-state.ts'
+import { isTaskDesired, isTaskHealthy, occupiesNode } from '../../../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Container } from '../container.ts'
@@ -16,12 +16,29 @@ const [OWNER, SIDECAR] = [`${STACK}_vpn`, `${STACK}_client`]
 
 const isMember = (task: Task): boolean => stackOf(task.serviceAnnotations) === STACK
 
-/** Whether the task is of the group, which has a task or a volume on another node. */
+/**
+ * Whether a member's task has a reason to follow its group to another node, which takes tasks. The group is where its
+ * volumes are, or else where more of its other tasks run, and never on a paused node. A sidecar also follows its owner.
+ */
 export function isAwayFromGroup(view: StoreView, task: Task): boolean {
-  if (!isMember(task)) return false
-  const tasks = view.list('task').filter(each => isMember(each) && isTaskDesired(each) && occupiesNode(each))
+  if (!isMember(task) || task.volumes !== undefined) return false
+  const others = view
+    .list('task')
+    .filter(each => isMember(each) && each.id !== task.id && isTaskDesired(each) && occupiesNode(each))
   const volumes = view.list('volume').filter(volume => volumeName(volume).startsWith(`${STACK}_`))
-  return [...tasks, ...volumes].some(({ nodeId }) => nodeId !== task.nodeId)
+  const runningOn = (id: string): number => others.filter(each => each.nodeId === id && isTaskHealthy(each)).length
+  const isPaused = view.get('node', task.nodeId)?.spec?.availability === 'pause'
+  const isHome = (id: string): boolean =>
+    volumes.length > 0
+      ? volumes.some(({ nodeId }) => nodeId === id)
+      : runningOn(id) > runningOn(task.nodeId) || (isPaused && others.some(({ nodeId }) => nodeId === id))
+  const hasOwner = (id: string): boolean =>
+    task.serviceAnnotations?.name === SIDECAR &&
+    others.some(each => each.nodeId === id && each.serviceAnnotations?.name === OWNER)
+  return view
+    .list('node')
+    .filter(({ id, spec, status }) => id !== task.nodeId && spec?.availability === 'active' && status?.state !== 'down')
+    .some(({ id }) => isHome(id) || hasOwner(id))
 }
 
 /** Models agent/exec/sidecar-controller.ts, and checks that the group ends up whole on one node. */
