@@ -2,7 +2,7 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isUnplaced, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { hasFailedUpdate } from '../../src/api/swarm/update-state.ts'
-import { hasVersionOfSpec, haveSameVersion } from '../store/task-version.ts'
+import { hasVersionOfSpec, haveSameVersion } from '../start-order/task-version.ts'
 import { hasLastGoodSpec } from './fallback.ts'
 import { isLeaving, mayGetSuccessor } from './leave-node.ts'
 import { isNodeDead } from './node-fitness.ts'

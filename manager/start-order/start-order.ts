@@ -17,7 +17,7 @@ import {
 } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { rolloutOf } from '../store/rollout.ts'
-import { hasVersionOfSpec, haveSameVersion } from '../store/task-version.ts'
+import { hasVersionOfSpec, haveSameVersion } from './task-version.ts'
 import {
   hasGivenUp,
   isMeantToEnd,
