@@ -1,6 +1,6 @@
 /** Decides whether a running update has failed, from the verdicts of its tasks. */
 import type { Failure, Task } from '../../src/api/generated/objects.ts'
-import { hasFailedByItself, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
 import { httpErrors, taskEnded } from '../../src/api/swarm/update-messages.ts'
 import { nextImageOf } from './awaited-images.ts'
@@ -40,10 +40,10 @@ export function isOnTrial(plan: ServicePlan, slot: Slot): boolean {
   return task?.restart !== undefined && !plan.isDirty(task) && failuresIn(plan, slot).length === 0
 }
 
-/** The slot's task of the present version, if it has failed and nothing takes its place. */
+/** The slot's task of the present version, if it has failed or was stopped, and nothing takes its place. */
 export function abandonedTaskOf(plan: ServicePlan, slot: Slot): Task | undefined {
   const task = slot.live.length > 0 ? undefined : youngest(slot)
-  return task !== undefined && hasFailedByItself(task) && !plan.isDirty(task) ? task : undefined
+  return task !== undefined && stateOf(task) !== 'complete' && !plan.isDirty(task) ? task : undefined
 }
 
 /**

@@ -2,7 +2,7 @@
 import { hasUnfinishedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
 import { NS_PER_MS } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, withProvenSpec } from '../../src/api/swarm/last-good.ts'
-import type { Task, UpdateStatus } from '../../src/api/generated/objects.ts'
+import type { Failure, Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import {
   hasEndedByItself,
   hasFailedByItself,
@@ -55,8 +55,9 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
     return failuresIn(plan, slot).length > 0 && !isTaskServing(currentTaskOf(plan, slot) ?? {})
   }
   // A slot whose task has failed for good will never pass, so the update need not wait for its deadline.
-  const awaited = unfinished.filter(slot => !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
-  if (awaited[0] !== undefined && !awaited.includes(undefined)) return failUpdate(plan, taskEnded(awaited[0]))
+  const isAnyAlive = slots.some(slot => abandonedTaskOf(plan, slot) === undefined)
+  const awaited = unfinished.filter(slot => !isAnyAlive || !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
+  if (awaited[0] !== undefined && !awaited.includes(undefined)) return failUpdate(plan, failureByEnd(awaited[0]))
   const isAnyLeft = unfinished.length > 0 && (unfinished.length === slots.length || !unfinished.every(isTolerated))
   if (isAnyLeft || plan.waitsUntil(watchEndMs(plan))) {
     if (before.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
@@ -78,6 +79,12 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   // Without replicas the new spec has not run, so the last good one stays until it has.
   const updateStatus = { ...status, state, message, wait: undefined, completedAtMs: plan.nowMs } as const
   plan.updateService({ ...(slots.length > 0 ? withProvenSpec(plan.service) : plan.service), updateStatus })
+}
+
+/** A task that the cluster has stopped, as for a drain, is not blamed. */
+function failureByEnd(task: Task): Failure {
+  if (hasEndedByItself(task)) return taskEnded(task)
+  return { kind: 'not-restarted', taskId: '', detail: `task ${task.id} was stopped, and is not restarted` }
 }
 
 /** Until when the end of one of the update's serving tasks would count as a failure. */
@@ -114,7 +121,7 @@ function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots:
   const again = failureAction === 'continue' ? undefined : plan.tasks().findLast(hasFailedAgain)
   const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
   const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])
-  if (failed !== undefined) failUpdate(plan, taskEnded(failed))
+  if (failed !== undefined) failUpdate(plan, failureByEnd(failed))
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */

@@ -128,6 +128,8 @@ function whyFailed(
       remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
       taskId,
     }
+  if (kind === 'not-restarted')
+    return { cause: sentence(detail), remedy: 'Its restart policy leaves the replica down.' }
   if (kind === 'obstacle') return { cause: sentence(detail), remedy: 'Its old tasks were left running.' }
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??

@@ -11,13 +11,14 @@ export function tableOfStarts(): string {
 }
 
 function cellsOf(start: Start): readonly string[] {
-  const { name, description, kind, occasion, wanted } = start
+  const { name, description, kind, occasion, wanted, known } = start
+  const goal = known === undefined ? textOf(wanted) : `${textOf(wanted)}. **Known shortfall:** ${known.reason}`
   const seen = COLUMNS.map(column => {
     const [outcome, seconds] = RECORDED[column][name] ?? []
     if (outcome === undefined) return 'not run'
     return outcome === 'waits' || outcome === 'stays down' ? outcome : `${outcome} (${seconds} s)`
   })
-  return [`\`${name}\`, ${kind}: ${description}`, occasion, settingOf(start), ...seen.toSpliced(-1, 0, textOf(wanted))]
+  return [`\`${name}\`, ${kind}: ${description}`, occasion, settingOf(start), ...seen.toSpliced(-1, 0, goal)]
 }
 
 function settingOf({ keys = {}, image, address, hasVisitors, timeouts = {} }: Start): string {

@@ -23,7 +23,8 @@ async function buildOf(column: Column): Promise<string | undefined> {
   return column === 'now' ? process.cwd() : releasedBuild(RELEASES[column])
 }
 
-function assertWanted({ name, kind, wanted }: Start, { outcome, seconds, complaint }: Result): void {
+function assertWanted(start: Start, { outcome, seconds, complaint }: Result): void {
+  const { name, kind, known: wanted = start.wanted } = start
   const { withinSeconds = Infinity, says } = wanted
   for (const release of ['0.4.0', '0.5.0'] as const) {
     const [before] = RECORDED[release][name] ?? assert.fail(`${release} has no record`)
