@@ -76,16 +76,19 @@ describe('addresses', { concurrency: 8 }, () => {
   })
 
   test('on a quiet site, an error that the old version did not give is rolled back, unless it is meant', async () => {
-    const project = new LabProject(lab, 'quiet')
+    const project = new LabProject(lab, 'unvisited')
     const deploy = async (head: string, status: number): Promise<string> => {
-      project.save({ services: { web: { ...answering(head), ...routed('quiet.test') } } })
+      project.save({ services: { web: { ...answering(head), ...routed('unvisited.test') } } })
       return project.run('up -q', status)
     }
     await deploy('200 OK', 0)
     const said = await deploy('500 Oops', 1)
-    assert.match(said, /quiet is not up: quiet_web answers 500 through the HTTP ingress, where it answered 200 before/)
+    assert.match(
+      said,
+      /unvisited is not up: unvisited_web answers 500 through the HTTP ingress, where it answered 200 before/,
+    )
     assert.match(said, /shoal\.update\.check-responses=false[^]*was rolled back to revision 1/)
-    assert.match(await deploy('503 Maintenance\\r\\nRetry-After: 60', 0), /quiet\.test\/ \(answers 503\)$/m)
+    assert.match(await deploy('503 Maintenance\\r\\nRetry-After: 60', 0), /unvisited\.test\/ \(answers 503\)$/m)
   })
 
   test('a site that has broken since its last check does not fail the next deployment', async () => {
