@@ -84,7 +84,7 @@ function judgeSettled(plan: ServicePlan): Ending | undefined {
   const isSteady = (tasks: readonly Task[]): boolean =>
     !mustComplete && tasks.some(isUp) && !hasJustCrashed(service, tasks, nowMs)
   const unfinished = wantedSlots(plan).filter(tasks => !isSteady(tasks) && !isSlotDone(plan, tasks, mustComplete))
-  if (unfinished.length === 0) return { state: 'succeeded' }
+  if (unfinished.length === 0) return isRolling(service) ? undefined : { state: 'succeeded' }
   // Earlier crashes do not decide a start that is under way, as after a reboot.
   const decided = unfinished.filter(tasks => !tasks.some(task => isStarted(task) && !isStuck(plan, task)))
   const failure = findFailure(plan, decided, 0)
