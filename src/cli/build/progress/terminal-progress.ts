@@ -46,6 +46,12 @@ export class TerminalProgress {
     this.#lines.show([this.#heading(), ...this.#steps.all.flatMap(step => this.#linesOf(step))])
   }
 
+  /** Ends the display, and leaves nothing of it on the screen. */
+  erase(): void {
+    this.#timer?.cancel()
+    this.#lines.show([])
+  }
+
   #heading(): string {
     const { all } = this.#steps
     const seconds = (this.#context.clock.monotonicMs() - this.#startedMs) / 1000

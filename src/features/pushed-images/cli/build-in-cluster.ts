@@ -7,13 +7,15 @@ import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 import { imageKey, orderBuilds, sameBuilds } from './build-order.ts'
 import { describeUnavailableBuilders } from './choose-builder.ts'
 import { BuildFailed, ClusterBuilds, type ClusterBuildsDeps, ImageNameMapping } from './cluster-builds.ts'
-import { StackBuildProgress } from './stack-progress.ts'
+import { openBuildDisplay } from './stack-progress.ts'
 import { callImageApi, hasRegistryHost, toStoredImageAndWarn, type StoredImage } from './stored-image.ts'
 
 const CONCURRENT_BUILDS_MAX = 4
 
 export interface ClusterBuildOptions {
   readonly quiet?: boolean
+  /** `folded`: a successful build leaves one line. `plain`: all steps and their output, even if they are cached. */
+  readonly display?: 'folded' | 'plain'
   readonly noCache?: boolean
   readonly pull?: boolean
   /** Also pushes images to their registries: the listed images, or with `true` all that name a registry host. */
@@ -52,11 +54,11 @@ export async function buildInCluster(
 async function buildAll(
   { context, ...deps }: Omit<ClusterBuildsDeps, 'progress'>,
   builds: readonly StackBuild[],
-  { quiet = false, push = false }: ClusterBuildOptions,
+  { quiet = false, push = false, display }: ClusterBuildOptions,
 ): Promise<ReadonlyMap<string, StoredImageJson>> {
   const failed = new AbortController()
   const signal = AbortSignal.any([context.signal, failed.signal])
-  using progress = new StackBuildProgress(context, quiet)
+  using progress = openBuildDisplay(context, quiet ? 'quiet' : display)
   await using cluster = new ClusterBuilds({ ...deps, context: { ...context, signal }, progress })
   const limiter = new Limiter(CONCURRENT_BUILDS_MAX)
   const answers = new Map<string, StoredImageJson>()
@@ -81,6 +83,7 @@ async function buildAll(
   const error: unknown = signal.reason
   if (error instanceof BuildFailed && error.cause !== undefined) progress.fail(error.cause)
   signal.throwIfAborted()
+  progress.succeed(builds.map(({ image }) => image))
   return answers
 }
 

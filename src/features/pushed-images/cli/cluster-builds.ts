@@ -24,7 +24,7 @@ import type { CliContext } from '../../../cli/cli-context.ts'
 import type { StackBuild } from '../../../cli/stack/convert-builds.ts'
 import { hasText } from '../../../client/error-text.ts'
 import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
-import type { StackBuildProgress } from './stack-progress.ts'
+import type { BuildDisplay } from './stack-progress.ts'
 import { callImageApi } from './stored-image.ts'
 
 /** Network modes that BuildKit's API supports. */
@@ -46,7 +46,7 @@ export interface ClusterBuildsDeps {
   readonly stack: string
   readonly nodes: readonly BuilderJson[]
   readonly names: ImageNameMapping
-  readonly progress: StackBuildProgress
+  readonly progress: BuildDisplay
 }
 
 /** The results of a build for one platform, by the image's name in the stack file. */

@@ -4,14 +4,27 @@ import { openProgress, type Progress } from '../../../cli/build/progress/open-pr
 import { reportFailure } from '../../../cli/build/progress/report-failure.ts'
 import { failureOf } from '../../../cli/build/solve.ts'
 import type { CliContext } from '../../../cli/cli-context.ts'
+import { FoldedBuildProgress, hasRun, withLabel } from './folded-progress.ts'
 
 /** Delay after which progress is shown even if no step has run, as during a context upload or an image pull. */
 const DISPLAY_DELAY_MS = 1500
-/** Matches the name of a Dockerfile step other than FROM, such as "[build 2/5] RUN make". */
-const DOCKERFILE_STEP = /^\[[^\]]*\d+\/\d+\] (?!FROM )/i
 
-/** One display for all builds of a stack. It stays empty as long as everything is cached. */
-export class StackBuildProgress implements Disposable {
+/** One display for all builds of a stack. */
+export interface BuildDisplay extends Disposable {
+  /** Adds a build's status update to the display. @param label the prefix that identifies this build's steps */
+  show(label: string, status: BuildStatus): void
+  /** Ends the display with the failed step's last output and its location in the Dockerfile. */
+  fail(error: unknown): void
+  succeed(images: readonly string[]): void
+}
+
+export function openBuildDisplay(context: CliContext, mode: 'folded' | 'plain' | 'quiet' | undefined): BuildDisplay {
+  const isFolded = mode === 'folded' && (context.environment['BUILDKIT_PROGRESS'] || 'auto') === 'auto'
+  return isFolded ? new FoldedBuildProgress(context) : new StackBuildProgress(context, mode)
+}
+
+/** Shows every step, as `shoal build` does. Unless it is `plain`, it stays empty as long as everything is cached. */
+class StackBuildProgress implements BuildDisplay {
   readonly #context: CliContext
   readonly #progress: Progress
   readonly #timer: Timer
@@ -19,25 +32,25 @@ export class StackBuildProgress implements Disposable {
   #buffered: BuildStatus[] | undefined = []
   #hasEnded = false
 
-  constructor(context: CliContext, isQuiet: boolean) {
+  constructor(context: CliContext, mode: 'folded' | 'plain' | 'quiet' | undefined) {
     this.#context = context
-    this.#progress = openProgress(context, { progress: isQuiet ? 'none' : undefined, quiet: false })
+    const progress = mode === 'quiet' ? 'none' : mode === 'plain' ? mode : undefined
+    this.#progress = openProgress(context, { progress, quiet: false })
+    if (mode === 'plain') this.#startDisplay()
     this.#timer = context.clock.after(DISPLAY_DELAY_MS, () => this.#startDisplay())
   }
 
-  /** Adds a build's status update to the display. @param label the prefix that identifies this build's steps */
   show(label: string, given: BuildStatus): void {
-    const vertexes = given.vertexes.map(vertex => ({
-      ...vertex,
-      name: vertex.name.startsWith('[') ? `[${label} ${vertex.name.slice(1)}` : `[${label}] ${vertex.name}`,
-    }))
-    const hasRun = vertexes.some(({ name, completed, cached }) => completed && !cached && DOCKERFILE_STEP.test(name))
-    if (hasRun || given.logs.length > 0) this.#startDisplay()
-    if (this.#buffered === undefined) this.#progress.show({ ...given, vertexes })
-    else this.#buffered.push({ ...given, vertexes })
+    const status = withLabel(label, given)
+    if (status.vertexes.some(hasRun) || status.logs.length > 0) this.#startDisplay()
+    if (this.#buffered === undefined) this.#progress.show(status)
+    else this.#buffered.push(status)
   }
 
-  /** Ends the display with the failed step's last output and its location in the Dockerfile. */
+  succeed(): void {
+    this[Symbol.dispose]()
+  }
+
   fail(error: unknown): void {
     this.#startDisplay()
     this[Symbol.dispose]()
