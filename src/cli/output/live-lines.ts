@@ -34,6 +34,6 @@ export class LiveLines {
 }
 
 /** Removes a count of seconds, so that a line is not printed again when only that count has changed. */
-export function withoutSeconds(line: string): string {
+function withoutSeconds(line: string): string {
   return line.replace(/\d+ (s|(more )?seconds)\b/, '')
 }

@@ -10,13 +10,15 @@ import { withAddressCause, type AddressFailure } from './read-addresses.ts'
 import { CLIENT_HEADERS, readOutcome, readRevisions, type Revision } from './read-revisions.ts'
 import { stackPath, stackServices } from './stack-services.ts'
 import { StartFailure } from './start-failure.ts'
-import { awaitJobs, tasksOf, watchStack, type Deployment, type WatchResult } from './watch-stack.ts'
+import { awaitJobs, tasksOf, watchStack, type Deployment, type WatchOptions, type WatchResult } from './watch-stack.ts'
 /** Waits for the outcome of a deployment, and for the rollback that the leader makes if it has failed. */
 
 const POLL_MS = 300
+const SCREEN = { rows: 24, columns: 80 }
+/** The rows that a rollback prints: its first and last line, with hints, and the progress of a service. */
+const ROLLBACK_ROWS = { own: 6, perService: 3 }
 
-export interface AwaitOptions {
-  readonly quiet: boolean
+export interface AwaitOptions extends WatchOptions {
   /** The failure policy that the deploy request gave the leader. */
   readonly onFailure: StackDeployRequest['OnFailure']
 }
@@ -38,6 +40,7 @@ export class DeploymentFailed extends ShoalError {
 interface RollbackOutcome {
   readonly text: string
   readonly rolledBackTo?: number
+  readonly hasShownProgress?: true
 }
 
 /** @throws DeploymentFailed; ShoalError `stack-changed` if something replaces the deployment, `connection-lost` */
@@ -54,8 +57,16 @@ export async function awaitDeployment(
     const failure = await reconnecting(context, async () => withAddressCause(context, deployment, error))
     printError(context, failure.message)
     const rollbackOutcome = await reconnecting(context, async () => awaitRollbackOutcome(context, deployment, options))
+    if (rollbackOutcome.hasShownProgress && !options.quiet && mayHaveScrolled(failure.message, deployment))
+      printError(context, `Cause: ${failure.message.split('\n')[0]}`)
     throw new DeploymentFailed(deployment.stack, failure, rollbackOutcome)
   }
+}
+
+/** Whether the progress of a rollback may have pushed the first line of a failure off the screen. */
+function mayHaveScrolled(message: string, { services }: Deployment): boolean {
+  const rows = message.split('\n').reduce((sum, line) => sum + Math.ceil((line.length || 1) / SCREEN.columns), 0)
+  return rows + ROLLBACK_ROWS.own + ROLLBACK_ROWS.perService * services.length > SCREEN.rows
 }
 
 async function awaitRollbackOutcome(
@@ -134,9 +145,16 @@ async function awaitRollback(
   } catch (error) {
     if (!(error instanceof StartFailure) && !hasCode(error, 'stack-changed')) throw error
     const cause = error instanceof StartFailure ? await withAddressCause(context, { stack, revision }, error) : error
-    return { text: `has failed, and the rollback to revision ${target} did not finish: ${messageOf(cause)}` }
+    return {
+      text: `has failed, and the rollback to revision ${target} did not finish: ${messageOf(cause)}`,
+      hasShownProgress: true,
+    }
   }
-  return { text: `has failed, and was rolled back to revision ${target}.`, rolledBackTo: target }
+  return {
+    text: `has failed, and was rolled back to revision ${target}.`,
+    rolledBackTo: target,
+    hasShownProgress: true,
+  }
 }
 
 /** Rolls back from the client, because the leader does not while any manager runs version 0.3.0 or earlier. */

@@ -36,12 +36,23 @@ function apiFields({ Action, Fields }: StackChange): readonly string[] {
   return fields.flatMap(field => fieldLines(field))
 }
 
-function tasksText({ Action, Restarts = 0, Nodes = [] }: StackChange): string {
+function tasksText(change: StackChange): string {
+  const { Action, Nodes = [] } = change
   const places = Nodes.map(({ Hostname, Tasks }) => `${Hostname} (${Tasks})`).join(', ')
-  const ends = Restarts === 0 ? [] : [`${counted(Restarts, 'task')} ${Restarts === 1 ? 'ends' : 'end'}`]
   const begins = places === '' ? [] : [`new tasks go to ${places}`]
   const again = Action === 'none' && places !== '' ? ['runs again'] : []
-  return [...again, ...ends, ...begins].join(', ')
+  return [...again, ...endsOf(change), ...begins].join(', ')
+}
+
+/** What becomes of the tasks that end: "recreates 2 replicas", "stops 1 replica". */
+function endsOf({ Action, Fields, Restarts = 0 }: StackChange): readonly string[] {
+  const { Before, After } = Fields.find(({ Path }) => Path === 'Mode.Replicated.Replicas') ?? {}
+  const dropped = Math.max(0, Number(Before ?? 0) - Number(After ?? 0))
+  const stopped = Action === 'remove' ? Restarts : Math.min(Restarts, dropped)
+  return [
+    ...(Restarts > stopped ? [`recreates ${counted(Restarts - stopped, 'replica')}`] : []),
+    ...(stopped > 0 ? [`stops ${counted(stopped, 'replica')}`] : []),
+  ]
 }
 
 export function fieldLines({ Path, Before, After }: StackFieldChange): readonly string[] {

@@ -2,7 +2,8 @@ import { ShoalError } from '../../base/errors.ts'
 import { hasText } from '../../client/error-text.ts'
 import { type CliContext } from '../cli-context.ts'
 import { readLogFrames } from '../output/framed-stream.ts'
-import { type ServiceFailure } from '../service/service-progress.ts'
+import { remedyLine } from '../service/failure-text.ts'
+import type { Explanation } from '../service/judge.ts'
 
 const LOG_LINES_MAX = 10
 /** Time limit, so that an unreachable node does not delay the error message. */
@@ -24,8 +25,7 @@ export class StartFailure extends ShoalError {
 
 export async function startFailure(
   context: CliContext,
-  service: string,
-  { reason, taskId }: Pick<ServiceFailure, 'reason' | 'taskId'>,
+  { name: service, reason, taskId, remedy }: Explanation,
   advice = '',
 ): Promise<StartFailure> {
   const log = taskId === undefined ? [] : await lastLogLines(context, taskId)
@@ -36,12 +36,12 @@ export async function startFailure(
   return new StartFailure(
     service,
     reason,
-    `${lines}\nAll its tasks: shoal service ps --no-trunc ${service}${advice}`,
+    `${lines}${remedyLine(remedy)}\nAll its tasks: shoal service ps --no-trunc ${service}${advice}`,
     taskId,
   )
 }
 
-function section(title: string, lines: readonly string[]): string {
+export function section(title: string, lines: readonly string[]): string {
   return lines.length === 0 ? '' : `\n${title}:\n${lines.map(line => `  ${line}`).join('\n')}`
 }
 

@@ -16,7 +16,7 @@ import type { ClusterBuildOptions } from '../../features/pushed-images/cli/build
 import type { StoredImage } from '../../features/pushed-images/cli/stored-image.ts'
 import type { CliContext } from '../cli-context.ts'
 import { registryAuth } from '../registry/pull-image.ts'
-import { unreplacedTaskFailure } from '../service/service-progress.ts'
+import { unreplacedTask } from '../service/service-tasks.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { printWarnings } from '../stack/load-for-command.ts'
 import { pinRequest, type PinOptions } from '../stack/pin-request.ts'
@@ -109,7 +109,7 @@ async function permanentlyFailed(
     ({ Spec, ServiceStatus }) => Spec?.Mode?.Replicated != null && !ServiceStatus?.RunningTasks,
   )
   const tasks = idle.length === 0 ? [] : await tasksOf(context, stack)
-  return new Set(idle.filter(service => unreplacedTaskFailure(service, tasks)).map(({ Spec }) => Spec?.Name))
+  return new Set(idle.filter(service => unreplacedTask(service, tasks)).map(({ Spec }) => Spec?.Name))
 }
 
 export async function buildProject(

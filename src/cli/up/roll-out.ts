@@ -16,7 +16,7 @@ import { awaitDeployment, type StackDeployment } from '../stack/await-deployment
 import { planRequest, sendRequest } from '../stack/deploy-to-shoal.ts'
 import { countChanges } from '../stack/show-changes.ts'
 import { stackPath } from '../stack/stack-services.ts'
-import { watchStack, type WatchResult } from '../stack/watch-stack.ts'
+import { watchStack, type WatchOptions, type WatchResult } from '../stack/watch-stack.ts'
 import {
   confirmRisks,
   downgradesOf,
@@ -46,8 +46,7 @@ import {
 
 const LEASE_RENEWAL_MS = ROLLOUT_LEASE_MS / 4
 
-export interface RollOutOptions extends FolderOptions {
-  readonly quiet: boolean
+export interface RollOutOptions extends FolderOptions, WatchOptions {
   readonly rollback: boolean
   readonly prune: boolean
   readonly withRegistryAuth: boolean
@@ -171,7 +170,7 @@ async function planAndDeploy(
   const planAgain = async (): Promise<StackPlan> => planRequest(context, stack, request, options)
   // `isPartial`: wait only for these services, not for the rest of the stack.
   const base = { stack, services: serviceNames(request), isPartial: true }
-  printFolders(context, folders, plan)
+  printFolders(context, folders, plan, { listsAll: options.isDryRun || options.progress === 'plain' })
   const unsent = unsentFolders(folders, plan)
   const sendFiles = async (): Promise<void> => {
     await fillVolumes(context, stack, fills, planAgain)

@@ -13,8 +13,16 @@ import { updateOf, type FolderState } from './send-folders.ts'
 
 const FILES_SHOWN_MAX = 50
 
-/** Prints the plan for the folders, and why the changes of some are not sent. */
-export function printFolders(context: CliContext, folders: readonly FolderState[], plan: StackPlan): void {
+/**
+ * Prints the plan for the folders, and why the changes of some are not sent.
+ * @param options.listsAll also names the volumes of the folders about which there is nothing else to say
+ */
+export function printFolders(
+  context: CliContext,
+  folders: readonly FolderState[],
+  plan: StackPlan,
+  options: { readonly listsAll: boolean },
+): void {
   for (const state of folders) {
     const lines = isNew(state, plan) ? newVolumeLines(state) : changeLines(state)
     if (lines.length > 0) print(context, lines.join('\n'))
@@ -22,7 +30,7 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
     if (warning !== undefined) printError(context, `Warning: nothing of ${state.folder.path} is sent: ${warning}`)
     for (const line of isNew(state, plan) ? [] : heldLines(state)) printError(context, line)
   }
-  const kept = folders.filter(state => !isNew(state, plan))
+  const kept = folders.filter(state => !isNew(state, plan) && (options.listsAll || isUnsent(state)))
   if (kept.length === 0) return
   const list = kept.map(({ folder, name }) => `${folder.path} (volume ${name})`).join(', ')
   print(context, `The cluster keeps the data of ${list}. ${copyHint(kept.length === 1 ? kept[0] : undefined)}`)
@@ -30,9 +38,11 @@ export function printFolders(context: CliContext, folders: readonly FolderState[
 
 /** The folders whose changes this deployment does not send. */
 export function unsentFolders(folders: readonly FolderState[], plan: StackPlan): readonly string[] {
-  return folders
-    .filter(state => !isNew(state, plan) && (whyNotSent(state) !== undefined || heldLines(state).length > 0))
-    .map(({ folder }) => folder.path)
+  return folders.filter(state => !isNew(state, plan) && isUnsent(state)).map(({ folder }) => folder.path)
+}
+
+function isUnsent(state: FolderState): boolean {
+  return whyNotSent(state) !== undefined || heldLines(state).length > 0
 }
 
 export function folderRisks(folders: readonly FolderState[], plan: StackPlan): readonly Risk[] {

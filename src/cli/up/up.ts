@@ -26,6 +26,8 @@ import { print, printError, type CliContext } from '../cli-context.ts'
 import { command } from '../command/command.ts'
 import { count, text, texts, toggle, unsupported, type Flag, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
+import { legacyHasFailed } from '../service/legacy-judge.ts'
+import { isJob, isMeantToEnd } from '../service/service-tasks.ts'
 import { asStopped, isStopped } from '../service/stopped.ts'
 import { planRequest } from '../stack/deploy-to-shoal.ts'
 import {
@@ -124,6 +126,7 @@ export const UP_FLAGS = {
     short: 'p',
     value: 'name',
   }),
+  progress: text('Form of the progress: auto, plain (every step, and all output of builds) or quiet'),
   prune: toggle('Remove services that the file no longer has'),
   pull: PULL_FLAG,
   push: toggle('Also push built images whose names have a registry'),
@@ -203,7 +206,8 @@ export const UP = command({
   words: [0],
   flags: UP_FLAGS,
   run: async (baseContext, { flags: rawFlags, words: services }) => {
-    const flags = { ...rawFlags, detach: rawFlags.detach && !rawFlags.wait, services }
+    const quiet = rawFlags.quiet || rawFlags.progress === 'quiet'
+    const flags = { ...rawFlags, detach: rawFlags.detach && !rawFlags.wait, quiet, services }
     if (services.length > 0 && flags.preview !== undefined)
       throw badUsage('--preview deploys the whole file: name no services')
     if (flags.build === true && flags['no-build']) throw badUsage('--build cannot be combined with --no-build')
@@ -369,6 +373,7 @@ async function build(deployment: Deployment, project: Project): Promise<StackReq
   const named = namedServices(deployment)
   return makeRequest(context, project, start.services, {
     quiet: flags.quiet || flags['quiet-build'],
+    display: flags.progress === 'plain' ? 'plain' : 'folded',
     withRegistryAuth: flags['with-registry-auth'],
     pulled,
     builders: deployment.builders,
@@ -416,6 +421,7 @@ async function deploy(deployment: Deployment, project: Project, request: StackRe
   const { context, flags, checkout, stack, start, variables, omitted, settings, isPreview } = deployment
   const options: RollOutOptions = {
     quiet: flags.quiet,
+    progress: flags.progress === 'plain' ? 'plain' : 'changes',
     withRegistryAuth: flags['with-registry-auth'],
     unselected: request.SkippedServices ?? [],
     variables,
@@ -656,20 +662,19 @@ export function stateText(
   return { text: outcome.isIdle ? 'is up to date' : 'is up' }
 }
 
-/** A crash loop has all its tasks between two crashes, so the stored outcome of its rollout counts too. */
-function failedStartOf({ Spec, Rollout, UpdateStatus, ServiceStatus }: Service): string | undefined {
-  const hasFailed = Rollout?.State === 'failed' && UpdateStatus?.State !== 'rollback_completed'
+/** A crash loop has all its tasks between two crashes, so its failed rollout counts until the leader says otherwise. */
+function failedStartOf(service: Service): string | undefined {
+  const { Spec, Verdict, ServiceStatus } = service
+  const hasFailed = Verdict?.State === 'failed' || (Verdict?.State !== 'succeeded' && legacyHasFailed(service))
   return hasFailed && ServiceStatus?.RunningTasks ? `${Spec?.Name} failed to start` : undefined
 }
 
 /** "NAME runs 0 of 1 tasks", if the service lacks tasks that were not meant to end. */
 function shortfallOf(service: Service, servers: readonly string[], hasWaited: boolean): string | undefined {
-  const { Spec, ServiceStatus } = service
+  const { Spec, ServiceStatus, Verdict } = service
   const { RunningTasks: running = 0, DesiredTasks: desired = 0, CompletedTasks: completed = 0 } = ServiceStatus ?? {}
-  const isJob = Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null
-  const mayExit = ['none', 'on-failure'].includes(Spec?.TaskTemplate?.RestartPolicy?.Condition ?? '')
-  // The wait fails for a task that has crashed. Without a wait, only the count tells that from a finished one.
-  const hasFinished = hasWaited || running + completed >= desired
-  const isOneShot = isJob || (mayExit && hasFinished && !servers.includes(Spec?.Name ?? ''))
+  // The wait fails for a task that has crashed. Managers without verdicts leave only the count to tell it by.
+  const hasFinished = hasWaited || (Verdict ? Verdict.State === 'succeeded' : running + completed >= desired)
+  const isOneShot = isJob(service) || (isMeantToEnd(service) && hasFinished && !servers.includes(Spec?.Name ?? ''))
   return running < desired && !isOneShot ? `${Spec?.Name} runs ${running} of ${desired} tasks` : undefined
 }

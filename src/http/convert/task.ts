@@ -65,8 +65,7 @@ function messageOf(task: Task): string {
 
 function startText({ initializing, healthOutput, message, err }: TaskStatus): string {
   if (initializing === false && err !== '') return err
-  const progress = initializing === true ? 'starting, and may be initialising its data' : message
-  const state = initializing === false ? 'its health check keeps failing' : progress
+  const state = initializing === false ? 'its health check keeps failing' : message
   return healthOutput === undefined ? state : `${state}; health check: ${healthOutput}`
 }
 

@@ -5,7 +5,8 @@ import { forEach } from '../../command/for-each.ts'
 import type { JsonObject } from '../../service/json-path.ts'
 import { getService, updateService, waitUnlessDetached } from '../../service/service-api.ts'
 import { changedMode, parseScales } from '../../service/service-mode.ts'
-import { pauseAdvice } from '../../service/service-progress.ts'
+import { listService } from '../../output/convergence.ts'
+import { pauseAdvice } from '../../service/paused-updates.ts'
 
 export const SERVICE_SCALE = command({
   usage: '[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]',
@@ -20,7 +21,8 @@ export const SERVICE_SCALE = command({
       const replicas = counts.get(ref)
       const mode = changedMode((service.Spec?.Mode ?? {}) as JsonObject, { replicas, maxConcurrent: undefined })
       await updateService(context, service, { ...service.Spec, Mode: mode })
-      const advice = pauseAdvice(service)
+      const isPaused = service.UpdateStatus?.State?.endsWith('paused') === true
+      const advice = isPaused ? pauseAdvice(await listService(context, service.ID ?? '')) : ''
       if (advice === '') idsToAwait.push(service.ID ?? '')
       else printError(context, `Not waiting for ${ref}, whose update has failed and is paused${advice}`)
       return `${ref} scaled to ${replicas}`

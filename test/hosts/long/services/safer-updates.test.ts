@@ -139,7 +139,7 @@ describe('side by side', { concurrency: 3 }, () => {
       // The errors of the first must not pass for those of the old version.
       for (const version of ['v2', 'v3']) {
         const said = failed(await deploy('broken', version, { ...BROKEN, update }))
-        assert.match(said, new RegExp(`its update was rolled back: a new task fails: ${COUNTS}`))
+        assert.match(said, new RegExp(`update rolled back due to HTTP errors of task \\w+: ${COUNTS}[^]*\nRemedy: `))
       }
     })
     assert.match((await statusOf('broken')).Message ?? '', /^rollback completed; .* HTTP errors of task/)
@@ -149,10 +149,7 @@ describe('side by side', { concurrency: 3 }, () => {
   test('a pause for errors can be resumed, and the rollback of a stack to such a version is not judged', async () => {
     succeeded(await deploy('accept', 'v1', { replicas: 1 }))
     await underLoad('accept', async () => {
-      assert.match(
-        failed(await deploy('accept', 'v2', { ...BROKEN, replicas: 1 })),
-        /its update has stopped: a new task/,
-      )
+      assert.match(failed(await deploy('accept', 'v2', { ...BROKEN, replicas: 1 })), /update paused due to HTTP errors/)
       await untilTrouble('accept', new RegExp(`is paused: .* serving: A new task failed: ${COUNTS}`))
       succeeded(await lab.shoal(1, 'service', 'resume', 'accept_web'))
       await untilState('accept', 'completed')
@@ -280,7 +277,7 @@ test('an update waits for a node that is late in sending requests to the new tas
     } finally {
       process.kill(daemon, 'SIGCONT')
     }
-    assert.match(failed(await deployed), /its update has stopped: a new task/)
+    assert.match(failed(await deployed), /update paused due to HTTP errors/)
   })
 })
 
