@@ -10,12 +10,14 @@ import { nameInStack } from '../../api/swarm/stack.ts'
 import { abortable } from '../../base/async/abort.ts'
 import { parseGoBoolean } from '../../base/text/parse-values.ts'
 import { convertStack } from '../../compose/convert/convert-stack.ts'
+import { HTTP_KEY } from '../../compose/http-labels.ts'
 import type { LoadOptions } from '../../compose/load/load-stack.ts'
 import type { Omitted } from '../../compose/load/read-file.ts'
 import type { StackModel } from '../../compose/model.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import { clusterKey } from '../../compose/project/cluster-names.ts'
 import { isWithin } from '../../compose/project/local-tree.ts'
+import { mapServices } from '../../compose/project/map-services.ts'
 import { readFollowWarning } from '../../features/follow/cli/follow-api.ts'
 import { faultText, type IngressStatus, type StackAddresses } from '../../features/ingress/model.ts'
 import { loadStackOrReservePreview } from '../../features/previews/cli/load-preview.ts'
@@ -362,7 +364,9 @@ async function preparePowers(deployment: Deployment, { model }: Project): Promis
   const { context, flags, stack, start, selected, isWorkingCopy } = deployment
   if (!isWorkingCopy || flags.yes || flags['dry-run'] || !isInteractive(context)) return
   const names = [...selected].map(name => fullName(stack, name))
-  const { Services } = convertStack({ stack, model, isShoal: true }).request
+  // A route may take its port from an image that is not built yet.
+  const unrouted = mapServices(model, ({ [HTTP_KEY]: _route, ...service }) => service)
+  const { Services } = convertStack({ stack, model: unrouted, isShoal: true }).request
   const specs = (Services ?? []).filter(({ Name = '' }) => names.includes(Name))
   await (await import('./offer-powers.ts')).offerPowers(context, specs, start.services)
 }

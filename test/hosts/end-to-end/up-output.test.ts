@@ -50,9 +50,9 @@ async function inLog(words: string, status = 0): Promise<readonly string[]> {
 }
 
 /** The rows that the command leaves on a terminal, with those that have scrolled off. */
-async function onTerminal(words: string, expected = 0): Promise<readonly string[]> {
+async function onTerminal(words: string, expected = 0, project = shop): Promise<readonly string[]> {
   const env = { DOCKER_HOST: `unix://${lab.socket(1)}`, TERM: 'xterm', BUILDKIT_PROGRESS: '' }
-  const line = `stty rows ${ROWS} cols ${COLUMNS}; cd ${shop.folder}; ${shop.program} ${words}`
+  const line = `stty rows ${ROWS} cols ${COLUMNS}; cd ${project.folder}; ${project.program} ${words}`
   const { status, stdout } = await run('script', ['-qec', line, '/dev/null'], { env, timeoutMs: 300_000 })
   assert.equal(status, expected, stdout)
   const terminal = new xterm.Terminal({ rows: ROWS, cols: COLUMNS })
@@ -102,4 +102,12 @@ test('a failed start shows its cause on the last screen, also after the rollback
     assert.match(screen, /^ {2}no database$/m)
     assert.match(screen, /shop_web failed to start: [^]*exit \(3\)[^]*was rolled back to revision/)
   }
+})
+
+test("on a terminal, --host takes its port from the built image's EXPOSE", async () => {
+  const site = new LabProject(lab, 'site')
+  site.save({ services: { web: { build: '.', init: true } } })
+  site.save('FROM busybox\nEXPOSE 8000\nCMD ["httpd", "-f", "-p", "8000"]\n', 'Dockerfile')
+  await site.run('swarm update --http-ingress=true')
+  assert.match((await onTerminal('up --detach --host site.test', 0, site)).join('\n'), /site is being deployed/)
 })
