@@ -260,6 +260,8 @@ export interface TaskStatus {
   readonly PortStatus?: PortStatus | null
   /** Shoal only, of a starting task with data. True: it must not be interrupted. False: it is idle and unhealthy. */
   readonly Initializing?: boolean
+  /** Shoal extension: it runs without a health check, but does not listen on an exposed port yet. */
+  readonly Opening?: boolean
 }
 
 export interface Task {

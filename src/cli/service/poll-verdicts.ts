@@ -44,7 +44,7 @@ export async function* pollVerdicts(
     const awaited = jobsAmong(services.filter(isWatched))
     const watched = services.filter(isWatched).map((service): WatchedService => {
       const own = services.length === 1 && !before ? tasks : tasks.filter(task => task.ServiceID === service.ID)
-      const startingDependencies = startingDependenciesOf(service, services)
+      const startingDependencies = startingDependenciesOf(service, services, tasks)
       const hints = { ended, slow, startingDependencies, isAwaited: awaited.has(service.Spec?.Name) }
       return {
         service,
@@ -74,10 +74,15 @@ function endedBefore(services: readonly Service[], tasks: readonly Task[]): Read
   return new Set(tasks.filter(task => hasEnded(task) && isEarlier(task)).map(({ ID = '' }) => ID))
 }
 
-/** The servers that the service depends on, and that the leader has not found ready yet. */
-function startingDependenciesOf(service: Service, services: readonly Service[]): readonly string[] {
+/** The servers that the service depends on, and that have no verdict or do not listen yet. */
+function startingDependenciesOf(
+  service: Service,
+  services: readonly Service[],
+  tasks: readonly Task[],
+): readonly string[] {
+  const isOpening = (id: Service['ID']): boolean => tasks.some(task => task.ServiceID === id && task.Status?.Opening)
   const isStarting = (name: string): boolean =>
-    services.some(({ Spec, Verdict }) => Spec?.Name === name && Verdict?.State === 'running')
+    services.some(({ ID, Spec, Verdict }) => Spec?.Name === name && (Verdict?.State === 'running' || isOpening(ID)))
   return dependenciesOf(service).flatMap(({ name, isJob }) => (!isJob && isStarting(name) ? name : []))
 }
 

@@ -91,6 +91,17 @@ test('exits that the leader excuses are no failure, and the progress says what t
   ])
 })
 
+test('a dependency that runs, but does not listen yet, is still what its dependent waits for', async () => {
+  const output = await watch(seconds => ({
+    services: [
+      service('db', SUCCEEDED),
+      service('web', seconds < 1 ? RUNNING : SUCCEEDED, {}, { 'shoal.depends-on': 'db' }),
+    ],
+    tasks: [...tasksIn('db', { State: 'running', Opening: true }), ...tasksIn('web', 'failed', 'ready')],
+  }))
+  assert.match(output, /shop_web: 0 of 1 \(restarting, waits for shop_db to start/)
+})
+
 test("the leader's failure counts although the task runs, and its remedy has a line of its own", async () => {
   const Verdict = { ...FAILED, Cause: 'http-errors', Remedy: 'Raise it.' } as const
   const output = await watch(() => ({ services: [service('web', Verdict)], tasks: tasksIn('web', 'running') }))

@@ -84,6 +84,7 @@ function statusToJson(status: TaskStatus | undefined): StatusJson {
     Timestamp: timeText(status?.timestampMs ?? 0),
     State: status?.state ?? 'new',
     Initializing: status?.state === 'starting' ? status.initializing : undefined,
+    Opening: status?.state === 'running' ? status.isOpening : undefined,
     ContainerStatus:
       container === undefined
         ? undefined
