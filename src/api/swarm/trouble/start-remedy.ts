@@ -6,8 +6,8 @@ import { exitIn } from '../status-messages.ts'
 import { stateOf } from '../task-state.ts'
 
 export const ERRORS_REMEDY =
-  `If the errors end by themselves, raise the label ${WARM_UP_LABEL}. If they are meant, answer 503 with Retry-After, ` +
-  `or set ${CHECK_RESPONSES_LABEL}=false.`
+  `If the errors end by themselves, raise the label ${WARM_UP_LABEL}. If they are meant, answer 503 with ` +
+  `Retry-After, or set ${CHECK_RESPONSES_LABEL}=false.`
 
 /** @returns undefined if no setting helps, or if the task's error names it */
 export function remedyFor(service: Service, cause: FailureKind, task: Task | undefined): string | undefined {

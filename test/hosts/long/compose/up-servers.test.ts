@@ -123,15 +123,18 @@ describe('servers under shoal up', { concurrency: 4 }, () => {
     project.save({ services: { web, peer: SLEEPER }, ...DATA })
     await project.run('up -q')
     await project.run('compose exec web sh -c "echo not installed >/data/broken"')
-    const status = async () =>
-      /setup_web is down[^]*not healthy yet[^]*not installed/.exec((await lab.shoal(1, 'status')).stdout) ?? undefined
-    await eventually('status names the check', WAIT_MS, status, 3_000)
+    const hasRestarted = async () => /Starting/.exec(await project.run('service ps setup_web')) ?? undefined
+    await eventually('the restart', WAIT_MS, hasRestarted, 1_000)
+    await eventually('its port', WAIT_MS, async () => (await lab.fetch(2, 8082)) === 'hello' || undefined)
     for (const host of [1, 2]) assert.equal(await lab.fetch(host, 8082), 'hello')
     for (const name of ['web', 'tasks.web'])
       assert.equal(await project.run(`compose exec peer wget -qO- ${name}`), 'hello')
     const curl = ['curl', '-si', '-H', 'Host: setup.test', 'http://10.99.0.1/']
     assert.match((await lab.lab('client', ...curl)).stdout, /^HTTP\S+ 503/)
-    assert.equal((await project.run('service ps -q setup_web')).split('\n').length, 2)
+    // Its version has run well, so it is replaced after a minute, and then ever more rarely.
+    const status = async () =>
+      /setup_web (is down|keeps failing)[^]*not installed/.exec((await lab.shoal(1, 'status')).stdout) ?? undefined
+    await eventually('status names the check', WAIT_MS, status, 3_000)
   })
 
   test('a built database gets no second replica, one-off server or container, but its client runs', async () => {
