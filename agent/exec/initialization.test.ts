@@ -60,7 +60,7 @@ async function start(server: Server): Promise<string> {
     {
       task: make('Task', {
         serviceAnnotations: { labels: { 'compose.service': 'app' } },
-        spec: { container: { mounts: hasData ? [{ type: 'volume', source: 'data' }] : [] } },
+        spec: { container: { mounts: hasData ? [{ type: 'volume', source: 'data', target: '/var/lib/mysql/' }] : [] } },
         restart: server.byUpdate === undefined ? undefined : { byUpdate: server.byUpdate },
         hungStarts: server.hungStarts,
       }),
@@ -187,7 +187,7 @@ test("a recovery and a new replica's import are not ended while they work, and m
   assert.equal(await start({ ...RESTART, hasData: true, bytesPerSecond: 20_000 }), 'working 0, healthy 700')
 })
 
-test('a restart that only logs to its volume is ended, and one that writes as little after the progress timeout', async () => {
+test('a restart that only logs is ended, and one that writes little data after the progress timeout', async () => {
   assert.equal(
     await start({ ...RESTART, hasData: true, bytesPerSecond: 10, writes: 'logs' }),
     'working 0, unhealthy 60',

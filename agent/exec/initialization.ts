@@ -14,7 +14,7 @@ import { verdictOf, type Verdict } from './container-health.ts'
 import { exposedPorts, isOnLoopback, lookIntervalMs, type ClosedPorts } from './port-check.ts'
 import { IDLE_MS, WorkWatch, type Watched } from './work-watch.ts'
 
-/** How long a start may be idle in a version that has run well. Each hung start doubles it, so that a slow one ends too. */
+/** How long a start may idle in a version that has run well. Each hung start doubles it, so that a slow one ends. */
 const HANG_MS = 30_000
 /** The share of the listen timeout for a server that has its port on loopback, and so is hardly still starting. */
 const LOOPBACK_SHARE = 0.25

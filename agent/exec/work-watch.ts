@@ -1,5 +1,4 @@
 /** Samples what a starting container does: whether it is busy, and whether that is work on data that outlasts it. */
-import { posix } from 'node:path'
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { dataMountsOf, isStatefulReplica } from '../../src/api/swarm/volume/data-mounts.ts'
@@ -133,13 +132,13 @@ export class WorkWatch {
     const { task, clock, probes } = this.#watched
     const agoMs = this.#sampledAtMs - this.#lastLook.atMs
     if (this.#lastLook.hasChanges && agoMs < LOOK_MS) return true
-    const paths = dataMountsOf(task.spec?.container).flatMap(({ target }) => {
-      const source = Mounts?.find(
-        ({ Destination }) => posix.resolve(Destination ?? '') === posix.resolve(target),
-      )?.Source
-      return source ? { source, target } : []
-    })
-    const hasChanges = await probes.hasChangedData(paths, clock.nowMs() - agoMs - SAMPLE_MS)
+    const targets = new Set(dataMountsOf(task.spec?.container).map(({ target }) => folderOf(target)))
+    const paths = (Mounts ?? []).flatMap(({ Source: source = '', Destination: target = '' }) =>
+      targets.has(folderOf(target)) ? { source, target } : [],
+    )
+    // A mount that cannot be found may well have changed.
+    const hasChanges =
+      paths.length < targets.size || (await probes.hasChangedData(paths, clock.nowMs() - agoMs - SAMPLE_MS))
     this.#lastLook = { atMs: this.#sampledAtMs, hasChanges }
     return hasChanges
   }
@@ -149,4 +148,12 @@ export class WorkWatch {
 function growth(before: Activity, now: Activity): (counter: Counter) => number {
   return counter =>
     [...now].reduce((sum, [id, counters]) => sum + counters[counter] - (before.get(id) ?? counters)[counter], 0)
+}
+
+/** The same for "/data", "/data/" and "/./data". */
+function folderOf(path: string): string {
+  return path
+    .split('/')
+    .filter(part => part !== '' && part !== '.')
+    .join('/')
 }

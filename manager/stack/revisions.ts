@@ -66,7 +66,7 @@ export function addRevision(
   )
 }
 
-/** Whoever changes the services of `shoal up`, their addresses are checked again. Docker's own services have no check. */
+/** Whoever changes the services of `shoal up`, their addresses are checked again. Other services have no check. */
 function inheritedCheck(
   view: StoreView,
   name: string,
