@@ -168,6 +168,7 @@ for (const hasNewLeader of [false, true])
     }
     await world.clock.advance(89_000)
     assert.equal(world.store.view().get('node', 'n1')?.status?.message, 'the daemon is restarting')
+    assert.equal(world.store.view().get('node', 'n1')?.status?.isRestarting, true)
     await world.clock.advance(1_001)
     assert.equal(world.store.view().get('node', 'n1')?.status?.state, 'down')
   })

@@ -18,7 +18,7 @@ import type {
 } from '../../src/api/generated/dispatcher.ts'
 import type { NodeLoad } from '../../src/api/generated/load.ts'
 import type { Node, TlsInfo } from '../../src/api/generated/objects.ts'
-import { GOING_DOWN, RESTARTING } from '../../src/api/swarm/status-messages.ts'
+import { GOING_DOWN } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
@@ -32,6 +32,7 @@ import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { AskSecretPlugin } from '../../src/base/secret-plugin.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { followStore } from '../store/follow-store.ts'
+import { isRestarting } from '../store/node-status.ts'
 import type { ObjectStore, StoreChange, StoreCommit, StoreTx } from '../store/object-store.ts'
 import { writeTaskStatuses } from './apply-task-statuses.ts'
 import { HttpSecrets, streamAssignments } from './assignment-stream.ts'
@@ -406,8 +407,8 @@ export class Dispatcher implements AsyncDisposable {
   /** After an announced restart, the call comes from a process that has no session. */
   async #goDown(sessionId: string, context: RpcContext): Promise<void> {
     const nodeId = callerOf(context)
-    const isRestarting = this.#deps.store.view().get('node', nodeId)?.status?.message === RESTARTING
-    const session = isRestarting ? this.#sessions.get(nodeId) : this.#sessionOf(sessionId, context)
+    const node = this.#deps.store.view().get('node', nodeId)
+    const session = isRestarting(node) ? this.#sessions.get(nodeId) : this.#sessionOf(sessionId, context)
     if (session !== undefined) this.#endSession(session)
     this.#unknownNodes.forget(nodeId)
     await this.#markDown(nodeId, GOING_DOWN, context.signal)

@@ -1,6 +1,7 @@
 import { GOING_DOWN, NOT_RESTARTED, RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { isRestarting } from '../store/node-status.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
 
@@ -40,7 +41,7 @@ async function changeState(
     await store.update(tx => {
       for (const id of nodeIds) {
         const node = tx.get('node', id)
-        if (node?.status?.state === from && node.status.message !== RESTARTING)
+        if (node?.status?.state === from && !isRestarting(node))
           tx.update('node', withState(node, { ...node.status, state: to, message }, nowMs))
       }
     }, timeout.signal)
@@ -62,7 +63,7 @@ export async function markRestarting(
   await store.update(tx => {
     const node = tx.get('node', nodeId)
     if (node?.status !== undefined && node.status.state !== 'down')
-      tx.update('node', { ...node, status: { ...node.status, message: RESTARTING, answersProbes } })
+      tx.update('node', { ...node, status: { ...node.status, message: RESTARTING, isRestarting: true, answersProbes } })
   }, signal)
 }
 
@@ -85,7 +86,8 @@ export async function markDown(
   await store.update(tx => {
     const node = tx.get('node', nodeId)
     if (node === undefined || hasSession(nodeId)) return
-    const message = node.status?.message === RESTARTING && reason !== GOING_DOWN ? NOT_RESTARTED : reason
-    tx.update('node', withState(node, { addr: '', ...node.status, state: 'down', message }, nowMs))
+    const message = isRestarting(node) && reason !== GOING_DOWN ? NOT_RESTARTED : reason
+    const { isRestarting: _, ...status } = node.status ?? { addr: '' }
+    tx.update('node', withState(node, { ...status, state: 'down', message }, nowMs))
   }, signal)
 }

@@ -1,7 +1,7 @@
 import type { HostProbe } from '../../src/api/generated/dispatcher.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
-import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import { isRestarting } from '../store/node-status.ts'
 
 /** Hosts that one node is asked to probe at a time. The others wait for their turn. */
 const PROBED_MAX = 16
@@ -33,7 +33,7 @@ export class RestartWatch {
 
   /** Takes a node as it is stored now. */
   observe({ id, status }: Node): void {
-    if (status?.message !== RESTARTING || status.answersProbes !== true) this.forget(id)
+    if (!isRestarting({ status }) || status?.answersProbes !== true) this.forget(id)
     else if (!this.#watched.has(id)) this.#watched.set(id, { answeredAtMs: this.#clock.monotonicMs(), misses: 0 })
   }
 

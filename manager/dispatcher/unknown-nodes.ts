@@ -2,6 +2,7 @@ import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
 import { afterRunning } from '../../src/base/async/patient-timer.ts'
+import { isRestarting } from '../store/node-status.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
 import { RESTART_GRACE_MS } from './node-session.ts'
@@ -38,7 +39,7 @@ export class UnknownNodes implements Disposable {
     const nodeIds = await store.update(tx => {
       const nodes = tx.list('node').filter(node => node.status?.state !== 'down')
       for (const node of nodes) {
-        const message = node.status?.message === RESTARTING ? RESTARTING : UNKNOWN_MESSAGE
+        const message = isRestarting(node) ? RESTARTING : UNKNOWN_MESSAGE
         if (node.status?.state !== 'disconnected')
           tx.update('node', withState(node, { addr: '', ...node.status, state: 'unknown', message }, nowMs))
       }
@@ -73,7 +74,7 @@ export class UnknownNodes implements Disposable {
     const delayMs = Math.max(
       GRACE_PERIODS_UNKNOWN * heartbeatPeriodMsOf(view.cluster()),
       (node?.expectedUntilMs ?? 0) - clock.nowMs(),
-      node?.status?.message === RESTARTING ? RESTART_GRACE_MS : 0,
+      isRestarting(node) ? RESTART_GRACE_MS : 0,
     )
     const expire = (): void => {
       this.#timers.delete(nodeId)

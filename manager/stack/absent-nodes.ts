@@ -1,9 +1,8 @@
 import type { AbsentNode, NodeAbsence } from '../../src/api/generated/addresses.ts'
 import type { Node, Service } from '../../src/api/generated/objects.ts'
-import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
-import { isReconnecting } from '../store/node-status.ts'
+import { isReconnecting, isRestarting } from '../store/node-status.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** The nodes that take no orders, but were last seen with an old version of these services, or are to start one. */
@@ -25,7 +24,7 @@ export function absentNodes(view: StoreView, services: readonly Service[]): read
 
 export function absenceOf(node: Node | undefined): NodeAbsence | undefined {
   if (node?.status?.state === 'down') return 'down'
-  if (node?.status?.message === RESTARTING) return 'restarting'
+  if (isRestarting(node)) return 'restarting'
   return isReconnecting(node) ? 'disconnected' : undefined
 }
 

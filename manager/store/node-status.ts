@@ -1,4 +1,5 @@
 import type { Node, Task } from '../../src/api/generated/objects.ts'
+import { RESTARTING } from '../../src/api/swarm/status-messages.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 
 /**
@@ -22,6 +23,12 @@ export const RECONNECT_POLL_MS = 100
 /** Whether the node has yet to register with the present leader, and is not down. */
 export function isReconnecting(node: Node | undefined): boolean {
   return node?.status?.state === 'unknown' || node?.status?.state === 'disconnected'
+}
+
+/** Whether the node's daemon has announced a restart, and is still awaited. Up to 0.5.0, only a message says so. */
+export function isRestarting(node: Pick<Node, 'status'> | undefined): boolean {
+  const status = node?.status
+  return status !== undefined && status.state !== 'down' && (status.isRestarting ?? status.message === RESTARTING)
 }
 
 /** The task as it is stored once its node is given up. */

@@ -9,7 +9,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import { callerOf } from '../feature/rpc.ts'
 import type { ObjectStore } from '../store/object-store.ts'
-import { isReconnecting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/node-status.ts'
+import { isReconnecting, isRestarting, RECONNECT_MS, RECONNECT_POLL_MS } from '../store/node-status.ts'
 import { findContainer, type FoundContainer } from './find-container.ts'
 
 /** Maximum number of queued summonses (requests to connect to a manager) per node. */
@@ -98,7 +98,7 @@ function unreachable(hostname: string, why: string): ShoalError {
 
 function whyNotListening(node: Node | undefined): string {
   if (node === undefined) return 'it is no node of this swarm any more'
-  if (node.status?.message === RESTARTING) return RESTARTING
+  if (isRestarting(node)) return RESTARTING
   if (isReconnecting(node)) return 'it has not connected to the present leader yet'
   if (node.status?.state !== 'ready') return `it is ${node.status?.state ?? 'unknown'}`
   return 'it has no connection to the managers at the moment, or runs a version before Shoal 0.1.0'

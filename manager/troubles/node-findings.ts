@@ -4,11 +4,12 @@ import type { DiskUsage, NodeReport } from '../../src/api/generated/troubles.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { PATCH_TIMEOUT_MS, readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
-import { AWAITING_RESTART, isGoingDown, NOT_RESTARTED, RESTARTING } from '../../src/api/swarm/status-messages.ts'
+import { AWAITING_RESTART, isGoingDown, NOT_RESTARTED } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { isRestarting } from '../store/node-status.ts'
 import {
   HOUR_MS,
   MINUTE_MS,
@@ -66,7 +67,7 @@ function hiddenProgramFindings(nodes: readonly Node[], reports: ReadonlyMap<stri
 
 /** A restart is no trouble, but its node still counts as ready, although it follows no change meanwhile. */
 export function restartNote(nodes: readonly Node[]): string | undefined {
-  const names = nodes.filter(({ status }) => status?.message === RESTARTING).map(nodeName)
+  const names = nodes.filter(isRestarting).map(nodeName)
   return names.length === 0 ? undefined : `${AWAITING_RESTART} on ${someNames(names)}.`
 }
 

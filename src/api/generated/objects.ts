@@ -41,12 +41,14 @@ export type NodeState = 'unknown' | 'down' | 'ready' | 'disconnected'
 
 /**
  * answers_probes: an overlay network of the host worked when its daemon announced a restart, so silence means a loss.
+ * is_restarting: its daemon has announced a restart, and has not registered since. Read it with isRestarting().
  */
 export interface NodeStatus {
   readonly state: NodeState
   readonly message: string
   readonly addr: string
   readonly answersProbes?: boolean
+  readonly isRestarting?: boolean
 }
 
 export interface Plugin {

@@ -7937,6 +7937,11 @@ export const SCHEMA = {
          "oneof": [
           "answersProbes"
          ]
+        },
+        "_isRestarting": {
+         "oneof": [
+          "isRestarting"
+         ]
         }
        },
        "fields": {
@@ -7955,6 +7960,13 @@ export const SCHEMA = {
         "answersProbes": {
          "type": "bool",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isRestarting": {
+         "type": "bool",
+         "id": 5,
          "options": {
           "proto3_optional": true
          }
