@@ -46,6 +46,7 @@ import { judgeService } from './orchestrator/record-rollout.ts'
 import { registerServices, summonHandler, workOf } from './register-services.ts'
 import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
+import { recordExternalChanges } from './stack/revisions.ts'
 import { StackService } from './stack/stack-service.ts'
 import { ReplicatedStore } from './store/replicated-store.ts'
 import { TroubleCache } from './troubles/trouble-cache.ts'
@@ -356,6 +357,7 @@ export class Manager implements AsyncDisposable {
     for (const { method, handler, policy } of [...this.#featureRpcs, this.#troubles.rpc])
       server.handle(method, handler, policy)
     const control = new ControlService({
+      recordRevision: (tx, stack, nowMs) => recordExternalChanges(tx, stack, 'ignore', nowMs),
       store,
       clock,
       random,

@@ -67,6 +67,8 @@ export interface ControlComponents {
   readonly random: Random
   readonly membership: ControlMembership
   readonly secrets: ClusterSecrets
+  /** Adds a revision for a stack's changes now. Without it, StackReconciler does once they have settled. */
+  readonly recordRevision?: (tx: StoreTx, stack: string, nowMs: number) => void
   /** As RaftNode.confirmRead. */
   readonly confirmRead: (signal: Cancellation) => Promise<void>
   /** HTTPS client for external certificate authorities. */
@@ -182,7 +184,9 @@ export class ControlService {
     const plan = request.kind === 'cluster' ? await planRoot(store.view(), request, this.#deps) : undefined
     let isChanged = true
     const deliver = (tx: StoreTx, kind: BlobKind, id: string): string => {
-      if (request.rotation?.restarts === true) restartUsers(tx, { kind, id, deployer: request.deployer }, nowMs)
+      if (request.rotation?.restarts !== true) return id
+      for (const stack of restartUsers(tx, { kind, id, deployer: request.deployer }, nowMs))
+        this.#deps.recordRevision?.(tx, stack, nowMs)
       return id
     }
     const change = (tx: StoreTx): string => {

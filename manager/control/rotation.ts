@@ -3,7 +3,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { Deployer, RotationResult } from '../../src/api/generated/control.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { isInScope } from '../../src/api/swarm/stack-scope.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
+import { isComposeService, revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { awaitsApproval } from '../../src/api/swarm/update-state.ts'
 import { withErrorPrefix } from '../../src/base/errors.ts'
 import { isMeantToEnd } from '../start-order/condition.ts'
@@ -12,6 +12,8 @@ import { findObject } from '../store/find-object.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { versionIn, wouldRunAgain } from './blob-values.ts'
+import { firstStartWarnings } from './database-sharing.ts'
+import { hasVersionOf } from './revision-content.ts'
 import { endingRevision } from './revision-outcome.ts'
 import { updateService } from './service-commands.ts'
 
@@ -24,9 +26,11 @@ export interface Rotated {
 
 /**
  * Starts an update of each service that has an old value, unless that would repeat its work or end a pause.
+ * @returns the stacks of `shoal up` whose revision can begin at once, so that the client can wait for its outcome
  * @throws the errors of updateService(), with the service's name
  */
-export function restartUsers(tx: StoreTx, rotated: Rotated, nowMs: number): void {
+export function restartUsers(tx: StoreTx, rotated: Rotated, nowMs: number): readonly string[] {
+  const stacks = new Set<string>()
   for (const { service, isOutdated } of usersOf(tx, rotated)) {
     const { id, meta, spec } = service
     if (!isOutdated || spec === undefined || whyNotRestarted(tx, service) !== undefined) continue
@@ -39,18 +43,49 @@ export function restartUsers(tx: StoreTx, rotated: Rotated, nowMs: number): void
     withErrorPrefix(`service ${nameOf(service)}`, () =>
       endingRevision(tx, service, nowMs, () => updateService(tx, request, nowMs)),
     )
+    const stack = stackOf(spec.annotations)
+    if (stack !== undefined && isComposeService(spec.annotations)) stacks.add(stack)
   }
+  return [...stacks].filter(stack => !isBeingDeployed(tx, stack))
+}
+
+/** A new revision would cancel the rollback of such a stack's deployment. */
+function isBeingDeployed(view: StoreView, stack: string): boolean {
+  const last = view.get('stack', stack)?.revisions.at(-1)
+  if (last === undefined) return false
+  return last.onFailure !== undefined || (last.outcome?.state === 'running' && revisionCause(last) !== 'outside-change')
 }
 
 export function rotationResult(view: StoreView, rotated: Rotated): RotationResult {
-  const services = usersOf(view, rotated).map(({ service, isOutdated }) => ({
-    id: service.id,
-    name: nameOf(service),
-    note: isOutdated
-      ? (whyNotRestarted(view, service) ?? 'still has the old value, until its next update or restart')
-      : '',
-  }))
+  const services = usersOf(view, rotated).map(({ service, isOutdated }) => {
+    const stack = stackOf(service.spec?.annotations) ?? ''
+    return {
+      id: service.id,
+      name: nameOf(service),
+      note: isOutdated
+        ? (whyNotRestarted(view, service) ?? 'still has the old value, until its next update or restart')
+        : '',
+      warnings: warningsOf(view, service, isOutdated),
+      stack,
+      revision: isOutdated ? 0 : checkingRevision(view, stack, service),
+    }
+  })
   return { services: services.toSorted((a, b) => a.name.localeCompare(b.name)) }
+}
+
+/** Compares the service's specs with the old and the new value, of which one is still to come if it is outdated. */
+function warningsOf(view: StoreView, service: Service, isOutdated: boolean): readonly string[] {
+  const { spec, previousSpec } = service
+  if (isOutdated) return firstStartWarnings(view, service, { ...service, spec: spec && withNewestValues(view, spec) })
+  const isUpdating = previousSpec !== undefined && service.rollout?.state === 'running'
+  return isUpdating ? firstStartWarnings(view, { ...service, spec: previousSpec }, service) : []
+}
+
+/** The number of the running revision that will check the addresses after the service's update; 0 if there is none. */
+function checkingRevision(view: StoreView, stack: string, service: Service): number {
+  const last = view.get('stack', stack)?.revisions.at(-1)
+  if (last?.addressCheck === undefined || last.outcome?.state !== 'running') return 0
+  return last.awaited.includes(nameOf(service)) && hasVersionOf(view, last, service) ? last.number : 0
 }
 
 function whyNotRestarted(view: StoreView, service: Service): string | undefined {

@@ -1,3 +1,4 @@
+import { recordExternalChanges } from '../../manager/stack/revisions.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { CONTROL_RPC, MANAGER_ADMIN_RPC } from '../../src/api/generated/methods.ts'
 import type { ManagerStatus } from '../../src/api/generated/objects.ts'
@@ -172,6 +173,7 @@ export class SimulatedCluster implements AsyncDisposable {
   async #startRpc(address: string): Promise<RpcClient> {
     const [leaderId = ''] = this.nodeIds
     const control = new ControlService({
+      recordRevision: (tx, stack, nowMs) => recordExternalChanges(tx, stack, 'ignore', nowMs),
       store: this.store,
       clock: this.#clock,
       random: this.#random,

@@ -412,7 +412,14 @@ export interface Secret {
 /** Shoal extension: the answer to the update of a secret or config with `?rotate=1`. An older leader gives none. */
 export interface RotationAnswer {
   /** Those that use it. `Note` says why one has an old value, and is empty if its spec has the new one. */
-  readonly Services: readonly { readonly ID: string; readonly Name: string; readonly Note: string }[]
+  readonly Services: readonly {
+    readonly ID: string
+    readonly Name: string
+    readonly Note: string
+    readonly Warnings?: readonly string[]
+    /** The revision whose outcome says whether the stack's addresses answer after the update. */
+    readonly Revision?: { readonly Stack: string; readonly Number: number }
+  }[]
 }
 
 export interface ConfigSpec {

@@ -118,11 +118,17 @@ export interface Rotation {
   readonly restarts: boolean
 }
 
-/** A service that uses a rotated secret or config. note: why its spec has an old value; empty: it has the new one. */
+/**
+ * A service that uses a rotated secret or config. note: why its spec has an old value; empty: it has the new one.
+ * revision: of its stack, which awaits the new value and checks the addresses; 0: none.
+ */
 export interface RotatedService {
   readonly id: string
   readonly name: string
   readonly note: string
+  readonly warnings: readonly string[]
+  readonly stack: string
+  readonly revision: number
 }
 
 export interface RotationResult {

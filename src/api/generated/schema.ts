@@ -4328,6 +4328,19 @@ export const SCHEMA = {
         "note": {
          "type": "string",
          "id": 3
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "stack": {
+         "type": "string",
+         "id": 5
+        },
+        "revision": {
+         "type": "uint32",
+         "id": 6
         }
        }
       },

@@ -49,7 +49,8 @@ export function RotateSecret({ secret, consumers, onChange }: RotateProps): VNod
     const answer = await request(session, 'POST', `${path}/update?${query}`, { ...Spec, Data }).finally(onChange)
     if (answer === undefined) throw new Error('The value is stored, but the leader is too old to restart its services.')
     const effects = answer.Services.map(each => `${each.Name} ${each.Note || 'is being updated'}`)
-    showNotice([`rotated ${Name}`, ...effects].join('; '))
+    const warnings = answer.Services.flatMap(each => (each.Warnings ?? []).map(warning => `${each.Name}: ${warning}`))
+    showNotice([`rotated ${Name}`, ...effects, ...warnings].join('; '), warnings.length > 0)
   }
   const dialog = (
     <ValueDialog title={`Rotate ${Name}?`} action="Rotate" onSubmit={rotate}>

@@ -20,5 +20,12 @@ export function rotationOf(request: ApiRequest): Rotation | undefined {
 
 export function rotationReply(result: RotationResult | undefined): Reply<RotationAnswer | undefined> {
   if (result === undefined) return empty(200)
-  return json({ Services: result.services.map(({ id, name, note }) => ({ ID: id, Name: name, Note: note })) })
+  const Services = result.services.map(({ id, name, note, warnings, stack, revision }) => ({
+    ID: id,
+    Name: name,
+    Note: note,
+    ...(warnings.length > 0 && { Warnings: warnings }),
+    ...(revision > 0 && { Revision: { Stack: stack, Number: revision } }),
+  }))
+  return json({ Services })
 }

@@ -1,10 +1,18 @@
 /** Says which services have the new value of a secret or config, and waits for those that are being restarted. */
-import type { RotationAnswer, SecretSpec, Task } from '../../../api/engine/swarm-json.ts'
+import type { RolloutOutcome, RotationAnswer, SecretSpec, Task } from '../../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { counted } from '../../../api/swarm/trouble/new-trouble.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { waitForConvergence } from '../../output/convergence.ts'
+import { readRevisions } from '../../stack/read-revisions.ts'
+import { reconnecting } from '../../up/connection.ts'
+
+const POLL_MS = 200
+const NOTE_AFTER_MS = 3_000
+/** A revision also waits for other services of its stack, whose update may be paused. */
+const CHECK_MS_MAX = 10 * 60_000
 
 interface Rotation {
   readonly kind: 'secret' | 'config'
@@ -12,7 +20,10 @@ interface Rotation {
   readonly answer: RotationAnswer | undefined
 }
 
-/** @throws ShoalError `managers-outdated`; `service-update-stopped` if a service has an old value despite `restart` */
+/**
+ * @throws ShoalError `managers-outdated`; with `restart`, `service-update-stopped` if a service keeps an old value, or
+ * a stack fails with the new one
+ */
 export async function reportRotation(
   context: CliContext,
   { kind, spec: { Name = '', Labels }, answer }: Rotation,
@@ -32,7 +43,10 @@ export async function reportRotation(
     if (restart) throw new ShoalError('not-implemented', 'managers-outdated', message)
     return printError(context, `WARNING: ${message}`)
   }
-  for (const service of answer.Services) if (service.Note !== '') printError(context, `${service.Name} ${service.Note}`)
+  for (const { Name: service, Note, Warnings = [] } of answer.Services) {
+    if (Note !== '') printError(context, `${service} ${Note}`)
+    for (const warning of Warnings) printError(context, `WARNING: service ${service}: ${warning}`)
+  }
   const path = `/${kind}s/${encodeURIComponent(Name)}` as const
   const { ID: versionId = '', OutdatedServices: outdated = [] } = await context.api().get(path)
   if (!restart) {
@@ -60,9 +74,46 @@ export async function reportRotation(
     )
     if (!hasConverged || fresh.length < running.length) failed.push(service.Name)
   }
-  if (failed.length === 0) return
-  const message = `the new value of the ${kind} ${Name} is stored, but has not reached ${failed.join(', ')}`
+  const faults = failed.length > 0 ? [`has not reached ${failed.join(', ')}`] : await stackFaults(context, answer)
+  if (faults.length === 0) return
+  const message = `the new value of the ${kind} ${Name} is stored, but ${faults.join('; ')}`
   throw new ShoalError('failed-precondition', 'service-update-stopped', message)
+}
+
+/** Waits for the revisions that the rotation has begun. @returns why each has failed that has */
+async function stackFaults(context: CliContext, { Services }: RotationAnswer): Promise<readonly string[]> {
+  const revisions = new Map(Services.flatMap(({ Revision }) => (Revision ? [[Revision.Stack, Revision.Number]] : [])))
+  const faults: string[] = []
+  for (const [stack, number] of revisions) {
+    const outcome = await awaitOutcome(context, stack, number)
+    if (outcome?.State !== 'failed') continue
+    const { Service = '', Reason = '' } = outcome
+    const logs = Service && `See why: shoal service logs ${Service}\n`
+    faults.push(
+      `${stack} is not up with it: ${`${Service} ${Reason}`.trim()}\n${logs}To go back: shoal stack rollback ${stack}`,
+    )
+  }
+  return faults
+}
+
+/** @returns undefined, after a note, if the revision is replaced or has not ended in time */
+async function awaitOutcome(context: CliContext, stack: string, number: number): Promise<RolloutOutcome | undefined> {
+  const { clock, signal } = context
+  const noteAtMs = clock.monotonicMs() + NOTE_AFTER_MS
+  let hasNoted = false
+  const ended = async (): Promise<{ readonly outcome: RolloutOutcome | undefined } | undefined> => {
+    const { Outcome: outcome } = (await readRevisions(context, stack)).find(each => each.Number === number) ?? {}
+    if (outcome?.State !== 'running') return { outcome }
+    if (hasNoted || clock.monotonicMs() < noteAtMs) return undefined
+    hasNoted = true
+    return void printError(context, `Waiting for the services and addresses of ${stack}`)
+  }
+  const { outcome } =
+    (await poll(() => reconnecting(context, ended), { clock, signal, intervalMs: POLL_MS, timeoutMs: CHECK_MS_MAX })) ??
+    {}
+  if (outcome?.State === 'succeeded' || outcome?.State === 'failed') return outcome
+  printError(context, `WARNING: the addresses of ${stack} were not checked; see shoal stack history ${stack}`)
+  return undefined
 }
 
 function versionsOf({ Spec }: Task): readonly (string | undefined)[] {
