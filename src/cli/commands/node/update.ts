@@ -1,8 +1,11 @@
 import type { Node, NodeSpec } from '../../../api/engine/swarm-json.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../../api/swarm/stack.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { pinnedHosts } from '../../../api/swarm/volume/data-mounts.ts'
 import { poll } from '../../../base/async/poll.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { hasRemoteCode } from '../../../client/api-client.ts'
+import { hostPathsOf } from '../../../compose/project/ties.ts'
 import { awaitVolumesDrained } from '../../../features/volumes/cli/await-moves.ts'
 import { planNodes } from '../../../machine/stranded-services.ts'
 import { confirm, isInteractive } from '../../ask.ts'
@@ -52,7 +55,7 @@ export const NODE_UPDATE = command({
       ...(flags.role === undefined ? {} : { Role: flags.role as NodeSpec['Role'] }),
       Labels: Object.fromEntries(labels),
     }
-    await confirmStops(context, { ID: node.ID, Spec: spec }, flags.yes)
+    await confirmStops(context, { ID: node.ID, Spec: spec }, node.Description?.Hostname ?? '', flags.yes)
     // A label can make it a node of the HTTP ingress.
     if (flags['label-add'].length > 0)
       await confirmPorts(context, await checkPorts(context, { Node: { ID: node.ID, Labels: spec.Labels } }), flags.yes)
@@ -85,15 +88,17 @@ export const NODE_DRAIN = command({
  * Warns of tasks that no other node could run.
  * @throws ShoalError `not-confirmed` if a service would stop and the user has not confirmed that
  */
-async function confirmStops(context: CliContext, node: Node, isAgreed: boolean): Promise<void> {
+async function confirmStops(context: CliContext, node: Node, hostname: string, isAgreed: boolean): Promise<void> {
   const { Stranded = [] } = (await planNodes(context.api(), [node])) ?? {}
   for (const {
     Name,
     NodeIDs: { length },
     Remaining,
     Reason,
-  } of Stranded)
-    printError(context, `Warning: ${Name} would lose ${length} of ${length + Remaining} tasks: ${Reason}`)
+  } of Stranded) {
+    const tie = node.Spec?.Availability === 'drain' ? await hostTieOf(context, Name, hostname) : undefined
+    printError(context, `Warning: ${Name} would lose ${length} of ${length + Remaining} tasks: ${tie ?? Reason}`)
+  }
   const stopped = Stranded.filter(({ Remaining }) => Remaining === 0).map(({ Name }) => Name)
   if (
     stopped.length === 0 ||
@@ -103,6 +108,27 @@ async function confirmStops(context: CliContext, node: Node, isAgreed: boolean):
     return
   const message = `the node was not changed, because that would stop ${someNames(stopped)}; add --yes to go on`
   throw new ShoalError('failed-precondition', 'not-confirmed', message)
+}
+
+/**
+ * Names the host paths and devices for which `shoal up` pins a service to its node, since its user has never seen that
+ * constraint. The managers' reason cannot name them, because roles that may not see mounts read it too.
+ */
+async function hostTieOf(context: CliContext, name: string, hostname: string): Promise<string | undefined> {
+  const { Spec } = await context.api().get(`/services/${encodeURIComponent(name)}`)
+  const { Placement, ContainerSpec } = Spec?.TaskTemplate ?? {}
+  const { Mounts, HostConfig } = ContainerSpec ?? {}
+  if (Spec?.Labels?.[COMPOSE_SERVICE_LABEL] === undefined || !pinnedHosts(Placement?.Constraints).includes(hostname))
+    return undefined
+  const ties = hostPathsOf({
+    volumes: Mounts?.map(({ Type, Source, ReadOnly }) => ({
+      type: Type ?? 'bind',
+      source: Source,
+      read_only: ReadOnly,
+    })),
+    devices: HostConfig?.Devices?.map(({ PathOnHost }) => ({ source: PathOnHost })),
+  }).map(({ path }) => `the ${path.startsWith('/dev/') ? 'device' : 'host path'} ${path}`)
+  return ties.length === 0 ? undefined : `it is tied to ${hostname}, where it uses ${someNames(ties)}`
 }
 
 /**
