@@ -1,8 +1,10 @@
 /** Checks what a restore has brought about, and says what the nodes report. */
+import { failedAddress } from '../../../../manager/control/revision-outcome.ts'
 import { hostnameIn } from '../../../../manager/store/cluster-volume-users.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { PlannedService, PlannedVolume } from '../../../api/generated/cluster-backups.ts'
-import type { Volume } from '../../../api/generated/objects.ts'
+import type { StackRevision, Volume } from '../../../api/generated/objects.ts'
+import { isServerError } from '../../../api/swarm/address-report.ts'
 import { isTaskDesired, stateOf } from '../../../api/swarm/task-state.ts'
 import { counted, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
@@ -14,6 +16,8 @@ import { presentVolumes } from './stage-volumes.ts'
 
 /** Covers a node's restart. */
 const REPORT_WAIT_MS = 5 * 60_000
+/** A service's labels can give its address any time to answer, and the other runs must get their turn. */
+const ADDRESS_WAIT_MS = 10 * 60_000
 
 export interface Observation {
   readonly lines: readonly string[]
@@ -40,6 +44,27 @@ export async function observePart(
     lines: [...volumes.flatMap(({ lines }) => lines), ...services.map(row => serviceLine(run.view, part, row))],
     failures: volumes.flatMap(({ failures }) => failures),
   }
+}
+
+/** Waits for the outcome of the stack's newest revision, if that depends on its addresses. */
+export async function observeAddresses(run: RunContext, stack: string): Promise<Observation> {
+  const newest = (): StackRevision | undefined => run.view.get('stack', stack)?.revisions.at(-1)
+  const isOpen = (): boolean => newest()?.addressCheck !== undefined && newest()?.outcome?.state === 'running'
+  if (!(await run.until(() => !isOpen(), ADDRESS_WAIT_MS)))
+    return { lines: [], failures: [`its addresses have not answered yet; see "shoal stack history ${stack}"`] }
+  const revision = newest()
+  const fault = revision?.outcome?.state === 'failed' ? failedAddress(revision) : undefined
+  if (fault !== undefined) {
+    const { service, reason } = fault
+    const text = service === '' ? reason : `${service} ${reason}; see "shoal service logs ${service}"`
+    return { lines: [], failures: [`its data and services are in place, but ${text}`] }
+  }
+  // An error fails no revision if the address is not known to have answered better before.
+  const erring = (revision?.addressCheck?.report?.addresses ?? []).filter(({ seen }) => isServerError(seen))
+  const lines = erring.map(
+    ({ service, seen }) => `Warning: ${service} answers ${seen?.status} through the HTTP ingress`,
+  )
+  return { lines: [...new Set(lines)], failures: [] }
 }
 
 /** Whether the volume's node has finished this run's restore of the planned data. */
@@ -89,7 +114,9 @@ function observeVolume(
     .filter(each => each.nodeId === volume.nodeId && former.test(each.name))
     .sort((a, b) => b.expiresAtMs - a.expiresAtMs)
   if (aside === undefined) return seen(`${host} has installed ${what}`)
-  const undo = isUndoable ? '' : `. To undo that: shoal volume use ${name} --node ${host} --source ${aside.name}`
+  const undo = isUndoable
+    ? ''
+    : `. To undo that, scale its services to 0 and run: shoal volume use ${name} --node ${host} --source ${aside.name}`
   return seen(`${host} has installed ${what}; its former data is set aside as ${aside.name}${undo}`)
 }
 

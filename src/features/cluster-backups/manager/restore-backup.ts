@@ -1,19 +1,21 @@
 /** Restores one stack or all: gets data and images first, and then switches each stack in one transaction. */
-import { updateNewest } from '../../../../manager/stack/revisions.ts'
+import { replacedRevision } from '../../../../manager/control/revision-outcome.ts'
+import { addRevision, REPLACED, updateNewest } from '../../../../manager/stack/revisions.ts'
 import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreTx } from '../../../../manager/store/object-store.ts'
 import { nameOf } from '../../../../manager/store/stack-objects.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { RestoreStep } from '../../../api/generated/cluster-backups.ts'
+import type { StackRevision } from '../../../api/generated/objects.ts'
+import { isComposeService } from '../../../api/swarm/stack.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { restoreCommand, shortId, stackTitle } from '../model.ts'
 import { servicesByStack } from './coverage.ts'
 import { createBackup, imageFailures, pushedDigestsOf } from './create-backup.ts'
 import { downloadImages, importHistory, importImages, importResources, importShared } from './import-state.ts'
-import { observePart } from './observe-restore.ts'
+import { observeAddresses, observePart } from './observe-restore.ts'
 import { hasFailed, rehearseParts } from './plan-services.ts'
-import { isIntact } from './plan-volumes.ts'
 import { pullImages } from './pull-images.ts'
 import { backupError, backupPlanOf, updatePlan } from './records.ts'
 import { earlierRestores } from './restore-choice.ts'
@@ -22,6 +24,7 @@ import type { RunContext } from './run-context.ts'
 import { enableBackups } from './schedule.ts'
 import { awaitCopy, startCopy, type StackCopy } from './stack-copy.ts'
 import { placeVolumes, presentVolumes, releaseVolumes, stageVolumes, type VolumeTarget } from './stage-volumes.ts'
+import { isIntact } from './survey-volumes.ts'
 
 /** The first backup of a restored cluster leaves its operator time to look at the result. */
 const FIRST_BACKUP_MS = 30 * 60_000
@@ -120,10 +123,11 @@ async function restoreParts(run: RunContext, restore: PreparedRestore): Promise<
   await forEach(open, 'Getting the images of', async part => {
     const digests = await getImages(run, restore, part)
     await checkTargets(run, targets.get(part) ?? [])
-    await run.update((tx, nextId) => {
+    const warnings = await run.update((tx, nextId) => {
       importImages(tx, run, part.backup.saved, digests)
-      switchTo(tx, run, restore, part, targets.get(part) ?? [], nextId)
+      return switchTo(tx, run, restore, part, targets.get(part) ?? [], nextId)
     })
+    await run.tell(...warnings.map(warning => `Warning: ${warning}`))
   })
   await forEach(parts, 'Starting', part => finish(run, restore, part))
   return [...failures].map(
@@ -182,6 +186,7 @@ async function checkTargets(run: RunContext, targets: readonly VolumeTarget[]): 
   }
 }
 
+/** @returns the warnings of startCopy() */
 function switchTo(
   tx: StoreTx,
   run: RunContext,
@@ -189,7 +194,7 @@ function switchTo(
   part: RestorePart,
   targets: readonly VolumeTarget[],
   nextId: () => string,
-): void {
+): readonly string[] {
   const { backup, copy } = part
   const { name } = copy
   const present = presentVolumes(tx, copy)
@@ -205,19 +210,29 @@ function switchTo(
     if (volume) tx.update('volume', { ...volume, epoch: dataEpoch(volume), missing: 'the restored backup lacks it' })
   }
   if (!run.order.isTrial) importHistory(tx, backup.saved, name, nodes)
-  const before = tx.get('stack', name)?.revisions.at(-1)?.number
+  const before = replacedRevision(tx, name, REPLACED, run.nowMs)
   const replaced = targets.flatMap(({ id }) => tx.get('volume', id) ?? [])
   releaseVolumes(tx, targets, run.nowMs)
-  startCopy(tx, copy, nextId, run.nowMs)
-  updateNewest(tx, name, revision =>
-    revision.number === before
-      ? revision
-      : { ...revision, message: `restored from backup ${shortId(backup.entry.id)}` },
-  )
+  const warnings = startCopy(tx, copy, nextId, run.nowMs)
+  recordRestore(tx, part, before, run.nowMs)
   run.note(tx, ({ restored, epochs }) => ({
     restored: [...restored, name],
     epochs: { ...epochs, ...Object.fromEntries(replaced.map(volume => [volume.id, dataEpoch(volume)])) },
   }))
+  return warnings
+}
+
+/** Names the backup in the restore's revision. Unchanged services get one too if it checks their addresses. */
+function recordRestore(tx: StoreTx, part: RestorePart, before: StackRevision | undefined, nowMs: number): void {
+  const { name, content } = part.copy
+  const message = `restored from backup ${shortId(part.backup.entry.id)}`
+  if (tx.get('stack', name)?.revisions.at(-1)?.number !== before?.number)
+    return updateNewest(tx, name, revision => ({ ...revision, message }))
+  if (before === undefined || !content.services.some(spec => isComposeService(spec.annotations))) return
+  const { file, commit, origin, inputs } = before
+  const awaited = content.services.map(spec => nameOf({ spec }))
+  const note = { client: 'shoal', cause: 'deployment', message, file, commit, origin, inputs, awaited } as const
+  addRevision(tx, name, note, before, nowMs)
 }
 
 /** Waits for the cutover and the services, and tells what has become of each. */
@@ -232,11 +247,21 @@ async function finish(run: RunContext, { plan }: PreparedRestore, part: RestoreP
   const { lines, failures } = await observePart(run, part, rows, run.stored.savedId !== '')
   await run.tell(...lines)
   if (error !== '' || failures.length > 0) throw backupError([...failures, ...(error ? [error] : [])].join('; '))
-  const title = stackTitle(copy.name)
-  const again = copy.name === '' ? '' : `; --stack ${copy.name} replaces it`
-  await run.tell(
-    isUntouched
-      ? `Running: ${title}, which was restored or deployed earlier and keeps its present data${again}`
-      : `Restored ${title}`,
-  )
+  // A revision checks its addresses only after all its services have started.
+  if (!isUntouched && services.length > 0 && services.length === copy.content.services.length) {
+    const addresses = await observeAddresses(run, copy.name)
+    await run.tell(...addresses.lines)
+    if (addresses.failures.length > 0) throw backupError(addresses.failures.join('; '))
+  }
+  await run.tell(lastLineOf(part))
+}
+
+function lastLineOf({ copy: { name, content }, isUntouched }: RestorePart): string {
+  const title = stackTitle(name)
+  if (content.services.length === 0)
+    return `No service was started for ${title}: the backup has only its volumes. Deploy it to use them`
+  const again = name === '' ? '' : `; --stack ${name} replaces it`
+  return isUntouched
+    ? `Running: ${title}, which was restored or deployed earlier and keeps its present data${again}`
+    : `Restored ${title}`
 }

@@ -229,3 +229,23 @@ test('on a smaller cluster, a constraint on a label that no node gets is dropped
   )
   assert.match(describePlan(plan).join('\n'), /brings back 1 token[^]*node.labels.role==\w+ of shop_\w+ is dropped/)
 })
+
+test('the plan names the secrets that have changed since the backup, and says which value each gets', async () => {
+  const secrets = ['shared', 'own', 'same'].map(name => ({ secretId: name, secretName: name }))
+  const shop = (value: string): Objects => [
+    ...[node('a'), service('db', { task: { container: { secrets } } }), volume()],
+    ...secrets.map(({ secretName: name }) => {
+      const annotations = { name, labels: { ...(name === 'own' && { [STACK_LABEL]: 'shop' }) } }
+      return { secret: { id: name, spec: { annotations, data: Buffer.from(name === 'same' ? 'x' : value) } } }
+    }),
+  ]
+  const plan = await new Repository().backup('night', {}, shop('first')).plan({ stack: 'shop' }, shop('second'))
+  assert.deepEqual(
+    plan.stacks[0]?.notes.filter(note => note.startsWith('secret')),
+    [
+      'secret shared has changed since the backup, and keeps its present value; ' +
+        'the restored data may need the earlier one',
+      'secret own has changed since the backup, and gets its earlier value back',
+    ],
+  )
+})

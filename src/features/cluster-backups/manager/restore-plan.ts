@@ -23,12 +23,13 @@ import { isolate, type IsolatedCopy } from './isolate.ts'
 import { openManifest, type OpenBackup } from './manifest.ts'
 import { NodeMap } from './node-map.ts'
 import { planServices, rehearseParts, type Rehearsal, type StackPart } from './plan-services.ts'
-import { planVolumes, rowOf, untouchedVolumes, type Listing } from './plan-volumes.ts'
+import { planVolumes, rowOf, untouchedVolumes } from './plan-volumes.ts'
 import { backupError } from './records.ts'
 import type { BackupRepository } from './repository-link.ts'
 import { choiceOfRun, choiceText, earlierRestores, parseChoice, type PinnedChoice } from './restore-choice.ts'
 import { copyOfStack, type StackCopy } from './stack-copy.ts'
 import { ownSettings } from './stage-volumes.ts'
+import type { Listing } from './survey-volumes.ts'
 
 /** What planning needs of the leader. */
 export interface PlanningHost {
@@ -217,11 +218,13 @@ function rowsOf(
   parts: readonly RestorePart[],
   rehearsals: ReadonlyMap<string, Rehearsal>,
 ): Pick<RestorePlan, 'stacks' | 'volumes' | 'services'> {
-  const stacks = parts.map(({ backup: { entry, saved }, copy: { name, skipped } }) => {
+  const stacks = parts.map(({ backup: { entry, saved }, copy, isUntouched }) => {
+    const { name, skipped } = copy
     const services = servicesByStack(saved).get(name) ?? []
     const notes = [
       ...[...leftOutOf(services), ...unpinnedImages(saved, services)].map(what => `not in the backup: ${what}`),
       ...skipped.map(service => `not started: ${service}`),
+      ...(isUntouched ? [] : changedValueNotes(view, copy)),
     ]
     return { name, backupId: entry.id, atMs: entry.atMs, notes, obstacle: rehearsals.get(name)?.obstacle ?? '' }
   })
@@ -234,6 +237,26 @@ function rowsOf(
     })
   })
   return { stacks, services, volumes: parts.flatMap(({ volumes }) => volumes) }
+}
+
+/** Restored data may hold the password of its time, and so may a system outside the cluster hold the present one. */
+function changedValueNotes(view: StoreView, { content, shared }: StackCopy): readonly string[] {
+  return (['secret', 'config'] as const).flatMap(kind => {
+    const changed = (part: StackCopy['shared']): readonly string[] =>
+      part[`${kind}s`].flatMap(spec => {
+        const present = view.findByName(kind, nameOf({ spec }))?.spec?.data
+        const isSame = present === undefined || Buffer.compare(present, spec.data) === 0
+        return isSame ? [] : `${kind} ${nameOf({ spec })} has changed since the backup`
+      })
+    return [
+      ...changed(shared).map(
+        text => `${text}, and keeps its present value; the restored data may need the earlier one`,
+      ),
+      ...(content.services.length === 0 ? [] : changed(content)).map(
+        text => `${text}, and gets its earlier value back`,
+      ),
+    ]
+  })
 }
 
 function standInNotes(nodes: NodeMap): readonly string[] {

@@ -129,25 +129,27 @@ export function withContainer(
 /**
  * Replaces the stack's services with those of the copy. They are not updated, because an update would keep the newer
  * code running on the older data until the older code had proved itself.
+ * @returns the warnings that a deployment of the stack would give
  */
-export function startCopy(tx: StoreTx, copy: StackCopy, nextId: () => string, nowMs: number): void {
+export function startCopy(tx: StoreTx, copy: StackCopy, nextId: () => string, nowMs: number): readonly string[] {
   const { name, content, shared } = copy
   const isMissing = (kind: BlobKind | 'network', spec: { readonly annotations?: Annotations }): boolean =>
     tx.findByName(kind, nameOf({ spec })) === undefined
   for (const spec of shared.networks) if (isMissing('network', spec)) applyNetwork(tx, spec, nextId())
   for (const spec of shared.secrets) if (isMissing('secret', spec)) applyBlob(tx, 'secret', spec, nextId())
   for (const spec of shared.configs) if (isMissing('config', spec)) applyBlob(tx, 'config', spec, nextId())
-  if (content.services.length === 0) return
+  if (content.services.length === 0) return []
   for (const { id } of stackObjects(tx, name).services) tx.remove('service', id)
-  if (name === '')
-    applyServices(
-      tx,
-      content.services,
-      { existing: [], leftBehind: [], blobIdOf: use => tx.findByName(use.kind, use.name)?.id },
-      nextId,
-      nowMs,
-    )
-  else changeStack(tx, make('ChangeStackRequest', { name, content, client: 'shoal' }), nextId, nowMs)
+  const changes =
+    name === ''
+      ? applyServices(
+          tx,
+          content.services,
+          { existing: [], leftBehind: [], blobIdOf: use => tx.findByName(use.kind, use.name)?.id },
+          nextId,
+          nowMs,
+        )
+      : changeStack(tx, make('ChangeStackRequest', { name, content, client: 'shoal' }), nextId, nowMs).changes
   for (const { verifiesTls, ...service } of servicesOfCopy(tx, copy))
     if (verifiesTls === true && copy.unverified?.includes(nameOf(service)) === true) tx.update('service', service)
   for (const service of servicesOfCopy(tx, copy))
@@ -159,6 +161,9 @@ export function startCopy(tx: StoreTx, copy: StackCopy, nextId: () => string, no
         jobIteration: service.jobStatus?.iteration,
       })
     }
+  return changes.flatMap(change =>
+    change.kind === 'service' ? change.problems.map(problem => `service ${change.name}: ${problem}`) : [],
+  )
 }
 
 export function servicesOfCopy(view: StoreView, { content }: StackCopy): readonly Service[] {

@@ -1,5 +1,6 @@
+import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
 import { confirm } from '../../../cli/ask.ts'
-import { print, type CliContext } from '../../../cli/cli-context.ts'
+import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
 import { command } from '../../../cli/command/command.ts'
 import { text, toggle } from '../../../cli/command/flag.ts'
 import { LiveLines } from '../../../cli/output/live-lines.ts'
@@ -48,6 +49,7 @@ export const VOLUME_RESTORE = command({
         throw jobFailedError('nothing was restored; --yes replaces data without asking')
       body = { ...body, Backup: plan.Backup.ID }
     }
+    const earlier = flags.detach ? [] : ((await context.api().get('/shoal/volumes')).Unused ?? [])
     const plan = await post(body)
     if (!flags.detach) await waitForRestore(context, name, plan.JobID)
     const isInPlace =
@@ -55,8 +57,25 @@ export const VOLUME_RESTORE = command({
       (await awaitDataInPlace(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name)))
     const verb = isInPlace ? 'Restored' : 'Restoring'
     print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describeBackup(plan)}`)
+    if (isInPlace) await printUndo(context, plan, earlier)
   },
 })
+
+type Unused = NonNullable<StickyVolumeList['Unused']>
+
+/** Prints the commands that bring back the data that the restore has set aside. */
+async function printUndo(context: CliContext, { Replaced, Node }: RestorePlanJson, earlier: Unused): Promise<void> {
+  const isNew = ({ Name }: Unused[number]): boolean => !earlier.some(each => each.Name === Name && each.Node === Node)
+  const { Volumes, Unused = [] } = await context.api().get('/shoal/volumes')
+  const commands = Unused.filter(
+    each => each.Node === Node && Replaced.includes(each.Of) && each.Expires !== undefined && isNew(each),
+  ).map(({ Name, Of }) => `shoal volume use ${Of} --node ${Node} --source ${Name}`)
+  const users = new Set(
+    Volumes.flatMap(each => (each.Node === Node && Replaced.includes(each.Name) ? each.Services : [])),
+  )
+  const first = users.size === 0 ? '' : `, scale ${[...users].join(', ')} to 0 and run`
+  if (commands.length > 0) printError(context, `To undo this restore${first}: ${commands.join(' && ')}`)
+}
 
 function describeBackup({ Backup: { ID, Time } }: RestorePlanJson): string {
   return `backup ${shortBackupId(ID)} of ${timeText(Math.floor(Date.parse(Time) / 1000))}`

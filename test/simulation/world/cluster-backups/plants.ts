@@ -56,8 +56,8 @@ export const BACKUP_PLANTS: readonly Plant[] = [
     what: "a restore takes the last backup of the cluster, and overlooks a volume's newer snapshots",
     invariant,
     edits: [
-      { file: `${MANAGER}/plan-volumes.ts`, from: 'const chosen = isNamed', to: 'const chosen = true' },
-      { file: `${MANAGER}/plan-volumes.ts`, from: 'newest = snapshots.at(-1)', to: 'newest = chosen' },
+      { file: `${MANAGER}/survey-volumes.ts`, from: 'const chosen = isNamed', to: 'const chosen = true' },
+      { file: `${MANAGER}/survey-volumes.ts`, from: 'newest = snapshots.at(-1)', to: 'newest = chosen' },
     ],
   },
   {
