@@ -3,7 +3,7 @@ import type { Stack, StackRevision } from '../../src/api/generated/objects.ts'
 import { HELD_REPLICAS_LABEL, IMAGE_UPDATES, STOPPED_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { isSameRevision, specIn } from '../control/revision-content.ts'
-import { hasFailedBlamelessly } from '../control/revision-outcome.ts'
+import { failedAddress, hasFailedBlamelessly } from '../control/revision-outcome.ts'
 import { revisionState } from '../store/rollout.ts'
 import { nameOf } from '../store/stack-objects.ts'
 import { isAwaited } from './restored-jobs.ts'
@@ -23,9 +23,10 @@ export interface RollbackTarget {
 export function rollbackTarget(stack: Stack): RollbackTarget | undefined {
   const { revisions } = stack
   const hasFailed = (revision: StackRevision): boolean => revisionState(stack, revision) === 'failed'
-  // Skip failed automatic image updates: they undo themselves, so the deployment to undo is the one before.
+  // Skip automatic image updates whose tasks have failed: they undo themselves, so the one to undo is the one before.
   // Skip rotations too, unless they have failed: undoing one would keep the code and bring back the replaced value.
-  const latest = revisions.findLast(each => (hasFailed(each) ? each.client !== IMAGE_UPDATES : !each.isRotation))
+  const undoesItself = (each: StackRevision): boolean => each.client === IMAGE_UPDATES && !failedAddress(each)
+  const latest = revisions.findLast(each => (hasFailed(each) ? !undoesItself(each) : !each.isRotation))
   if (latest === undefined) return undefined
   const revision = revisions.findLast(
     each =>

@@ -5,7 +5,7 @@ import { hasUnfinishedUpdate } from '../../src/api/swarm/update-state.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { haveSameTasks, lastGoodOf, withFailedAddress, withProvenSpec } from '../../src/api/swarm/last-good.ts'
-import { revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
+import { IMAGE_UPDATES, revisionCause, stackOf } from '../../src/api/swarm/stack.ts'
 import { isInitializing, isStarted, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dataMountsOf } from '../../src/api/swarm/volume/data-mounts.ts'
 import { isSameData } from '../../src/base/same-data.ts'
@@ -20,6 +20,7 @@ import {
 } from '../control/revision-outcome.ts'
 import { isMigration } from '../start-order/condition.ts'
 import type { ObjectStore, StoreChange, StoreTx, StoreView, StoreWrite } from '../store/object-store.ts'
+import { managersWithout } from '../store/outdated-managers.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { revisionState, runningOutcome } from '../store/rollout.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
@@ -118,7 +119,7 @@ export class StackReconciler implements Reconciler {
     if (check !== undefined)
       return check.isDue ? NOTHING : withNewest(stack, { ...last, addressCheck: { ...check, isDue: true } })
     if (verdict.state !== 'running') {
-      const ended = endedRevision(view, last, verdict, nowMs)
+      const ended = withImageUpdatePolicy(view, endedRevision(view, last, verdict, nowMs))
       return { writes: [...withNewest(stack, ended).writes, ...lastGoodWrites(view, stack.id, ended)] }
     }
     // Record no outside change, such as scaling, during a deployment: a new revision would cancel its rollback.
@@ -164,6 +165,17 @@ export class StackReconciler implements Reconciler {
       ? withNewest(stack, { ...failed, rollbackNote: rehearsal.awaited })
       : { writes: [], wakeAtMs: nowMs + WAIT_POLL_MS }
   }
+}
+
+/**
+ * Has an automatic image update rolled back if its address has failed it; if its tasks fail, its service rolls back by
+ * itself. An older leader would undo the deployment before it too.
+ */
+function withImageUpdatePolicy(view: StoreView, ended: StackRevision): StackRevision {
+  const isUpdate = ended.client === IMAGE_UPDATES && ended.rollbackTo === undefined
+  return isUpdate && ended.outcome?.cause === 'address' && managersWithout(view, 'image-update-rollbacks').length === 0
+    ? { ...ended, onFailure: { removesNewStack: false, deployerStacks: [] } }
+    : ended
 }
 
 /** Stores on the services what the check of their addresses says of their versions, for rollbacks to read. */

@@ -9,7 +9,7 @@ import { imagesOf } from '../../../../manager/store/image-catalog.ts'
 import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { ImageWatch, RegistryTopic, SeenImage } from '../../../api/generated/image-updates.ts'
-import type { Service } from '../../../api/generated/objects.ts'
+import type { Service, StackRevision } from '../../../api/generated/objects.ts'
 import { normalizeArchitecture } from '../../../api/swarm/task-images.ts'
 import { WINDOW_LABEL, withImage, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
 import { IMAGE_UPDATES, stackOf } from '../../../api/swarm/stack.ts'
@@ -159,7 +159,7 @@ export function nextUpdateOf(
     return { atMs: Infinity, waitsFor: `the service's ${state.endsWith('paused') ? 'paused' : 'running'} update` }
   const eligibleMs = Math.min(...watch.offered.map(({ sinceMs }) => sinceMs)) + policy.minAgeMs
   const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
-  if ((last?.outcome?.state === 'running' && last.client !== IMAGE_UPDATES) || last?.onFailure !== undefined)
+  if ((last?.outcome?.state === 'running' && !mayBeJoined(last)) || last?.onFailure !== undefined)
     return { atMs: Infinity, waitsFor: `the deployment of revision ${last.number}` }
   const atMs = windowOpensMs(policy.window, Math.max(nowMs, eligibleMs))
   const waits = [
@@ -169,12 +169,25 @@ export function nextUpdateOf(
   return { atMs, waitsFor: waits.find(([untilMs]) => untilMs >= atMs)?.[1] ?? 'the update window' }
 }
 
+/** Image updates of one stack run side by side, but none replaces a rollback or the check of the addresses. */
+function mayBeJoined({ client, rollbackTo, addressCheck }: StackRevision): boolean {
+  return client === IMAGE_UPDATES && rollbackTo === undefined && addressCheck?.isDue !== true
+}
+
 /** Updates a service to the candidate image and records a stack revision. @throws the errors of `updateService` */
 function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate: SeenImage, nowMs: number): void {
   const { id, spec, meta } = service
   if (spec === undefined) return
   const [image, stack] = [pinnedReferenceOf(watch, candidate), stackOf(spec.annotations)]
-  const { file = '', commit } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
+  const {
+    file = '',
+    commit,
+    outcome,
+    addressCheck,
+    awaited = [],
+  } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
+  // The new revision answers for the addresses of the update that it joins.
+  const joined = outcome?.state === 'running' && addressCheck !== undefined ? awaited : []
   if (stack !== undefined) recordExternalChanges(tx, stack, 'count', nowMs)
   const last = replacedRevision(tx, stack ?? '', REPLACED, nowMs)
   const request = { kind: 'service', id, version: meta?.version, spec: { service: withImage(spec, image) } } as const
@@ -183,7 +196,8 @@ function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, candidate
   if (updated !== undefined) tx.update('service', { ...updated, unattendedSpecVersion: updated.specVersion })
   const message = `image update: ${spec.annotations?.name} to ${shortReference(watch, candidate)}`
   const note = { client: IMAGE_UPDATES, cause: 'deployment', message, file, commit } as const
-  if (stack !== undefined) addRevision(tx, stack, { ...note, awaited: [nameOf(service)] }, last, nowMs)
+  if (stack !== undefined)
+    addRevision(tx, stack, { ...note, awaited: [...new Set([...joined, nameOf(service)])] }, last, nowMs)
   const offered = watch.offered.slice(0, watch.offered.indexOf(candidate))
   IMAGE_WATCH.put(tx, id, {
     ...watch,

@@ -1,3 +1,5 @@
+import { hasFailedBlamelessly } from '../../../../manager/control/revision-outcome.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
 import {
   HOUR_MS,
   MINUTE_MS,
@@ -6,8 +8,9 @@ import {
   type DetectionContext,
 } from '../../../../manager/troubles/finding.ts'
 import type { ImageWatch } from '../../../api/generated/image-updates.ts'
-import type { Service } from '../../../api/generated/objects.ts'
+import type { Service, StackRevision } from '../../../api/generated/objects.ts'
 import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import { IMAGE_UPDATES, stackOf } from '../../../api/swarm/stack.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { groupBy } from '../../../base/group-by.ts'
@@ -34,7 +37,7 @@ export function imageUpdateFindings({ view, nowMs }: DetectionContext): readonly
     const policy = imagePolicyOf(service?.spec)
     return service && policy ? { service, policy, watch: imageWatchOf(view, service, policy, nowMs) } : []
   })
-  const found = all.flatMap(each => [...newerImageFindings(each, nowMs), ...findStuckUpdate(each, nowMs)])
+  const found = all.flatMap(each => [...newerImageFindings(each, nowMs), ...findStuckUpdate(view, each, nowMs)])
   return [...groupBy(found, ({ kind, title, cause }) => `${kind} ${title} ${cause}`).values()].flatMap(same => {
     const [first] = same.toSorted((a, b) => (a.sinceMs ?? 0) - (b.sinceMs ?? 0))
     const names = someNames(same.map(({ subject }) => subject.name))
@@ -82,8 +85,26 @@ function newerImageFindings({ service, policy, watch }: WatchedService, nowMs: n
   ]
 }
 
-function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: number): readonly Finding[] {
+function findStuckUpdate(
+  view: StoreView,
+  { service, policy, watch }: WatchedService,
+  nowMs: number,
+): readonly Finding[] {
   const common = { kind: 'image-update-stuck', key: service.id, subject: serviceSubject(service), holdMs: 0 } as const
+  const stack = stackOf(service.spec?.annotations) ?? ''
+  const failed = updateLeftInPlace(view, stack)
+  if (failed?.awaited.includes(common.subject.name) === true)
+    return [
+      {
+        ...common,
+        sinceMs: failed.outcome?.endedAtMs,
+        title: 'An image update has failed, and was not rolled back, for',
+        cause: `Service ${failed.outcome?.service} ${failed.outcome?.reason}.`,
+        remedy:
+          `See why in "shoal service logs ${failed.outcome?.service}". ` +
+          `To go back: "shoal stack rollback ${stack}".`,
+      },
+    ]
   if (watch.problem !== '' && (!watch.isExpected || nowMs > watch.problemSinceMs + TRANSIENT_PROBLEM_GRACE_MS))
     return [
       {
@@ -107,4 +128,11 @@ function findStuckUpdate({ service, policy, watch }: WatchedService, nowMs: numb
       remedy: `Lower ${MIN_AGE_LABEL}, or follow a range of versions.`,
     },
   ]
+}
+
+/** The stack's newest revision, if it is an image update that has broken an address, and that no rollback will undo. */
+function updateLeftInPlace(view: StoreView, stack: string): StackRevision | undefined {
+  const last = view.get('stack', stack)?.revisions.at(-1)
+  if (last?.client !== IMAGE_UPDATES || last.rollbackTo !== undefined || last.onFailure !== undefined) return undefined
+  return last.outcome?.cause === 'address' && !hasFailedBlamelessly(last) ? last : undefined
 }

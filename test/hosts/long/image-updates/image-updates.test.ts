@@ -148,3 +148,26 @@ test('a service without the login is a trouble, and learns nothing from the logi
   assert.deepEqual(await statusOf('without').then(each => [each?.Image, each?.Offered]), [image, []])
   assert.doesNotMatch(lab.log(1) + lab.log(2) + lab.log(3), /"secret"|dXNlcjpzZWNyZXQ|eyJ1c2Vy/)
 })
+
+test('an image that runs, but answers only 500, is rolled back, told and skipped', { skip }, async () => {
+  const pushSite = async (status: number): Promise<string> => {
+    const page = `#!/bin/sh\\necho Status: ${status} Page\\necho\\n`
+    const serve = `mkdir -p /w/cgi-bin; cd /w/cgi-bin; printf '${page}' >index.cgi; chmod +x *; exec httpd -f -h /w`
+    const command = `CMD ${JSON.stringify(['sh', '-c', serve])}`
+    await lab.ok(1, 'import', '-c', command, join(lab.folder, 'busybox.tar'), `${REGISTRY}/site:1`)
+    return `${REGISTRY}/site:1@${/sha256:\w{64}/.exec(await lab.ok(1, 'push', `${REGISTRY}/site:1`))?.[0]}`
+  }
+  const good = await pushSite(200)
+  await shoal('swarm', 'update', '--http-ingress', 'true')
+  const route = 'shoal.http: site.test, shoal.http.port: "80", shoal.http.tls: "off"'
+  const web = serviceOf('site:1', `shoal.update: digest, ${route}`)
+  using project = new ProjectFolder({ 'compose.yaml': `services: {web: ${web}}` })
+  await shoal('up', '-f', join(project.path, 'compose.yaml'), '-p', 'site', '--with-registry-auth')
+  const erring = await pushSite(500)
+  await eventually('the rollback', 2 * SOON_MS, async () => {
+    assert.match(await shoal('stack', 'history', 'site'), /succeeded +rollback to 1.*\n.*failed .*answers 500/)
+    return true
+  })
+  assert.deepEqual(await statusOf('site_web').then(each => [each?.Image, each?.Skipped]), [good, [erring]])
+  assert.match(await shoal('status'), /The deployment of stack site has failed and was rolled back/)
+})
