@@ -112,6 +112,8 @@ export interface ServiceRow {
     readonly delayMs: number
     readonly order: 'stop-first' | 'start-first'
     readonly failureAction: string
+    /** It is a service of `shoal up`, which rolls its stack back whatever `failureAction` says. */
+    readonly isOfUp?: true
   }
 }
 

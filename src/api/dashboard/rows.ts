@@ -5,7 +5,7 @@ import { diskStateOf } from '../swarm/node-disk.ts'
 import type { ManagerStatus, Node, Service, Task, UpdateState } from '../generated/objects.ts'
 import { hasRuns } from '../swarm/service-lifetime.ts'
 import type { PortConfig, ServiceSpec } from '../generated/specs.ts'
-import { stackOf, STOPPED_LABEL } from '../swarm/stack.ts'
+import { isComposeService, stackOf, STOPPED_LABEL } from '../swarm/stack.ts'
 import { isOutOfMemory, isTaskDesired, isTaskServing, serviceMode, stateOf } from '../swarm/task-state.ts'
 import { shownMessage } from '../swarm/update-messages.ts'
 import { dataMountsOf } from '../swarm/volume/data-mounts.ts'
@@ -92,7 +92,13 @@ export function serviceRow(service: Service): ServiceRow {
       status.state !== 'none' && {
         update: { state: UPDATE_STATES[status.state], startedMs: status.startedAtMs, message: shownMessage(status) },
       }),
-    updateRule: { parallelism, delayMs, order, failureAction },
+    updateRule: {
+      parallelism,
+      delayMs,
+      order,
+      failureAction,
+      ...(isComposeService(spec?.annotations) && { isOfUp: true }),
+    },
   }
 }
 

@@ -11,7 +11,7 @@ import {
 } from '../../api/dashboard/live.ts'
 import type { TroubleJson, TroublesJson } from '../../api/engine/trouble-json.ts'
 import { ClusterState } from './cluster-state.ts'
-import { overviewOf, type Overview } from './overview.ts'
+import { overviewOf, replicaCount, type Overview } from './overview.ts'
 import { outageHeadline, groupTroubles, quietHeadline } from './troubles.ts'
 
 const NOW_MS = 10_000_000
@@ -173,4 +173,13 @@ test('troubles are sorted worst first, and a service has one line for all its tr
   )
   assert.equal(outageHeadline(troubleGroups), '1 service and 1 node are down')
   assert.equal(outageHeadline(troubleGroups.slice(2)), undefined)
+})
+
+test("a service's heading claims no full count beside a trouble", () => {
+  const countOf = (running: number, IsEvent: boolean) =>
+    replicaCount({ running, wanted: 2, troubles: [{ IsEvent } as TroubleJson] })
+  assert.deepEqual(
+    [countOf(2, false), countOf(1, false), countOf(2, true)],
+    [undefined, '1 of 2 tasks running', '2 of 2 tasks running'],
+  )
 })

@@ -9,6 +9,7 @@ import {
 } from '../../api/swarm/trouble/crash-loop.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterState, Phase, Task } from './cluster-state.ts'
+import { counted } from './format.ts'
 import { serviceHealth, type Health, type HealthContext, type ServiceFacts } from './health.ts'
 
 /** A replica, such as `web.3`. Its "attempts" are the successive tasks in its slot, which users see as one task. */
@@ -172,6 +173,16 @@ function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): 
   const known = failures.length > 0 && task.phase !== 'pending' ? 'failed' : task.phase
   const phase = (isStale && known === 'running') || (isLost(task, context) && !task.hasEnded) ? 'unknown' : known
   return [{ key: slotKey(service, task), name, service, task, attempts, failures, phase, isServing }]
+}
+
+/**
+ * The count in a service's heading. A full count is left out beside a trouble, whose own count may be lower: the
+ * managers do not count a replica that has just restarted.
+ */
+export function replicaCount(facts: Pick<ServiceFacts, 'running' | 'wanted' | 'troubles'>): string | undefined {
+  const { running, wanted, troubles } = facts
+  const isTroubled = troubles.some(({ IsEvent }) => !IsEvent)
+  return isTroubled && running >= wanted ? undefined : `${running} of ${counted(wanted, 'task')} running`
 }
 
 /** The name within its stack. */

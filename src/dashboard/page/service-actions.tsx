@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import type { ServiceRow } from '../../api/dashboard/live.ts'
 import type { PortCheckJson } from '../../api/engine/port-check.ts'
-import type { Service } from '../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { conflictText, uncheckedTexts } from '../../api/swarm/trouble/port-texts.ts'
 import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
@@ -31,6 +31,17 @@ async function act(
   body: object = {},
 ): Promise<void> {
   await request(session, 'POST', `/shoal/services/${id}/${action}`, { Version: version, ...body })
+}
+
+/** Stores a changed spec, and shows the managers' warnings about it. */
+export async function updateSpec(
+  { session, showNotice }: Dashboard,
+  { id, name }: ServiceRow,
+  version: Service['Version'],
+  spec: ServiceSpec,
+): Promise<void> {
+  const answer = await request(session, 'POST', `/services/${id}/update?version=${version?.Index ?? 0}`, spec)
+  if (answer?.Warnings?.length) showNotice(`updating ${name}, but ${answer.Warnings.join('; ')}`, true)
 }
 
 function actOrNotify(dashboard: Dashboard, ...what: [service: ServiceRow, action: ServiceAction, body?: object]): void {
@@ -182,7 +193,7 @@ export function Edit({
 
 /** `service` is the dashboard's summary, and `whole` the full service object from the API. */
 function EditDialog({ service, whole: { Spec, Version } }: ServiceProps & { readonly whole: Service }): VNode {
-  const { session } = useDashboard()
+  const dashboard = useDashboard()
   const { ContainerSpec, Resources } = Spec?.TaskTemplate ?? {}
   const shownBytes = (bytes = 0): string => (bytes === 0 ? '' : size(bytes))
   const shownCpus = (nanocpus = 0): string => (nanocpus === 0 ? '' : `${nanocpus / NANOCPUS}`)
@@ -201,10 +212,7 @@ function EditDialog({ service, whole: { Spec, Version } }: ServiceProps & { read
       ContainerSpec: { ...ContainerSpec, Image },
       Resources: { ...Resources, Limits: resources('Limits'), Reservations: resources('Reservations') },
     }
-    await request(session, 'POST', `/services/${service.id}/update?version=${Version?.Index ?? 0}`, {
-      ...Spec,
-      TaskTemplate,
-    })
+    await updateSpec(dashboard, service, Version, { ...Spec, TaskTemplate })
   }
   const { Limits, Reservations } = Resources ?? {}
   return (

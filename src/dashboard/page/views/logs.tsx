@@ -174,9 +174,12 @@ function taskName({ tasks, services, nodes }: ClusterState, id: string): string 
 export function LogLines({
   lines,
   hasSources,
+  marksSinceMs = 0,
 }: {
   readonly lines: readonly LogLine[]
   readonly hasSources: boolean
+  /** Earlier errors and warnings are not marked. */
+  readonly marksSinceMs?: number
 }): VNode {
   const { state } = useDashboard()
   const box = useRef<HTMLDivElement>(null)
@@ -196,7 +199,7 @@ export function LogLines({
       }
     >
       {lines.map(([atMs, taskId, , text]) => (
-        <div class={levelOf(text)}>
+        <div class={atMs < marksSinceMs ? 'info' : levelOf(text)}>
           <time>{timeOfDay(atMs)}</time>
           {hasSources && <b class={colourOf(taskName(state, taskId))}>{taskName(state, taskId)}</b>}
           <span>{text}</span>

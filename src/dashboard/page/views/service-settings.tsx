@@ -7,6 +7,7 @@ import { asWritten } from '../../../api/swarm/secret-variables.ts'
 import { variablesOf, withVariable, type Variable } from '../../model/variables.ts'
 import { linkTo, useDashboard, useHasRole } from '../dashboard.ts'
 import { Dialog, Field } from '../dialog.tsx'
+import { updateSpec } from '../service-actions.tsx'
 import { request } from '../session.ts'
 import { Button, Panel, Table } from '../components.tsx'
 
@@ -68,19 +69,15 @@ interface VariableDialogProps {
   readonly variable: Variable | undefined
 }
 
-function VariableDialog({ service: { id, name, stack }, variable }: VariableDialogProps): VNode {
-  const { session } = useDashboard()
+function VariableDialog({ service, variable }: VariableDialogProps): VNode {
+  const { id, name, stack } = service
+  const dashboard = useDashboard()
   // The dialog's own fields are trimmed, and a value may begin or end with a space.
   const input = useRef<HTMLTextAreaElement>(null)
   const save = async (field: (name: string) => string): Promise<void> => {
-    const { Spec, Version } = await request(session, 'GET', `/services/${id}`)
+    const { Spec, Version } = await request(dashboard.session, 'GET', `/services/${id}`)
     const change = { name: variable?.name ?? field('name'), from: variable?.value, to: input.current?.value ?? '' }
-    await request(
-      session,
-      'POST',
-      `/services/${id}/update?version=${Version?.Index ?? 0}`,
-      withVariable(Spec ?? {}, change),
-    )
+    await updateSpec(dashboard, service, Version, withVariable(Spec ?? {}, change))
   }
   return (
     <Dialog title={variable ? `Edit ${variable.name}` : 'Add a variable'} action="Update" onSubmit={save}>

@@ -3,11 +3,13 @@ import { useState } from 'preact/hooks'
 import type { Resources, ServiceRow } from '../../../api/dashboard/live.ts'
 import { shortDigests } from '../../../api/dashboard/short-digests.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
+import { deploymentsOf } from '../../model/deployments.ts'
 import { failureReason, isAtRest, isUpdating, shortFailure } from '../../model/health.ts'
-import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
+import { replicaCount, shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
 import { displayed, specChanges } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/format.ts'
-import { linkTo, useDashboard, useGet, useLoad, useLogs, useHasRole } from '../dashboard.ts'
+import { stackPath } from '../../model/stacks.ts'
+import { linkTo, useDashboard, useGet, useLoad, useLogs, useHasRole, usePoll } from '../dashboard.ts'
 import { LoadChart, RangeChoice } from '../load-chart.tsx'
 import {
   Choice,
@@ -38,6 +40,9 @@ import { Addresses } from '../../../features/ingress/page/routes.tsx'
 /** Row limit of the task table. If there are more tasks, those that are not running come first. */
 const ROWS_MAX = 100
 const LAST_LINES = 8
+/** Older errors are not marked as the cause of a task's end. Docker's default health check takes 90 s to fail. */
+const CAUSE_AGE_MAX_MS = 120_000
+const STACK_POLL_MS = 3_000
 /** Left out of diffs, because this label only repeats the image. */
 const IMAGE_LABEL = 'Labels.com.docker.stack.image'
 const OUTCOMES = { completed: 'completed', rollback_completed: 'rolled back' } as Readonly<Record<string, string>>
@@ -55,8 +60,8 @@ export function ServiceView({ name }: { readonly name: string }): VNode {
 }
 
 function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
-  const { service, running, wanted } = summary
-  const { update, updateRule } = service
+  const { service } = summary
+  const count = isAtRest(summary.health) ? undefined : replicaCount(summary)
   const { isStale } = useDashboard()
   const { value: diagnosis, error } = useDiagnosis(service.id)
   const mayScale = useHasRole('operator')
@@ -73,7 +78,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         text={
           <>
             {isStale && 'Last known: '}
-            {!isAtRest(summary.health) && `${running} of ${counted(wanted, 'task')} running · `}
+            {count !== undefined && `${count} · `}
             <code>{shortDigests(whole?.Spec?.TaskTemplate?.ContainerSpec?.Image ?? service.image)}</code>
           </>
         }
@@ -104,19 +109,7 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
           <ServiceLoad summary={summary} hasRangeChoice={diagnosis === undefined} />
           <Changes whole={whole} />
           <Addresses services={[service]} />
-          <Panel title="Updates">
-            <Facts
-              facts={{
-                'Last one':
-                  update === undefined
-                    ? 'none'
-                    : `${timeOfDay(update.startedMs)}, ${OUTCOMES[update.state] ?? update.message}`,
-                'At a time': `${updateRule.parallelism || 'all'}, ${duration(updateRule.delayMs)} apart`,
-                Order: updateRule.order,
-                'On failure': updateRule.failureAction,
-              }}
-            />
-          </Panel>
+          <Updates service={service} />
           <Panel title="Each task">
             <Facts
               facts={{
@@ -128,6 +121,32 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         </div>
       </div>
     </>
+  )
+}
+
+function Updates({ service: { update, updateRule, stack } }: { readonly service: ServiceRow }): VNode {
+  const { session } = useDashboard()
+  const { value } = usePoll(session, useHasRole('viewer') && stack !== '' ? stackPath(stack) : undefined, STACK_POLL_MS)
+  const [newest] = deploymentsOf(value?.Revisions ?? [])
+  const { parallelism, delayMs, order, failureAction, isOfUp } = updateRule
+  return (
+    <Panel title="Updates">
+      <Facts
+        facts={{
+          'Last one':
+            update === undefined
+              ? 'none'
+              : `${timeOfDay(update.startedMs)}, ${OUTCOMES[update.state] ?? update.message}`,
+          ...(newest && { Stack: `revision ${newest.number}, ${newest.state}` }),
+          'At a time': `${parallelism || 'all'}, ${duration(delayMs)} apart`,
+          Order: order,
+          ...(isOfUp
+            ? { 'If shoal up fails': 'rollback', 'If another update fails': failureAction }
+            : { 'On failure': failureAction }),
+        }}
+      />
+      {newest?.state === 'failed' && <p class="failure">{newest.reason}</p>}
+    </Panel>
   )
 }
 
@@ -169,7 +188,11 @@ function LastLines({ summary: { service, health, troubles } }: { readonly summar
           On {node?.name}, {task.hasEnded ? 'at' : 'since'} {timeOfDay(task.sinceMs)}.
         </span>
       </p>
-      <LogLines lines={lines.slice(-LAST_LINES)} hasSources={false} />
+      <LogLines
+        lines={lines.slice(-LAST_LINES)}
+        hasSources={false}
+        marksSinceMs={task.hasEnded ? task.sinceMs - CAUSE_AGE_MAX_MS : 0}
+      />
       {lines.length === 0 && <p class="dim">{error || 'It has written nothing'}</p>}
     </Panel>
   )
@@ -232,7 +255,7 @@ function Tasks({ summary: { service, slots }, diagnosis }: TasksProps): VNode {
               <td>{sample?.[1].toFixed(2) ?? '–'}</td>
               <td>{sample ? size(sample[2]) : '–'}</td>
               {hasRequests && <TaskRequests diagnosis={diagnosis} taskId={task.id} />}
-              <td class="dim wrap">
+              <td class="dim wrap narrow">
                 {task.phase === 'failed' ? shortFailure(task, service) : task.state}, {duration(nowMs - task.sinceMs)}
                 {task.hasEnded && ' ago'}
                 {which === 'current' && <SlotNote slot={slot} />}

@@ -85,7 +85,7 @@ export function TaskRequests({ diagnosis, taskId }: { readonly diagnosis: Diagno
   const figures = diagnosis.Tasks.find(({ ID }) => ID === taskId)?.Figures
   if (!figures?.Requests) return <td>–</td>
   return (
-    <td>
+    <td class="wrap narrow">
       {figures.P95Ms === undefined ? counted(figures.Requests, 'request') : latency(figures.P95Ms)}
       <Failures service={diagnosis.Service.Name} figures={figures} />
     </td>
@@ -101,7 +101,7 @@ export function DeploymentTable({ diagnosis }: { readonly diagnosis: Diagnosis }
   const rows = Deployments.map(({ At, Revision, Figures }, at) => (
     <tr key={At}>
       <th scope="row">
-        {Revision !== undefined && <div>Revision {Revision}</div>}
+        <div>{Revision === undefined ? 'Other change' : `Revision ${Revision}`}</div>
         <small>
           <When time={At} />
         </small>

@@ -88,6 +88,7 @@ test('each role sees that a CPU limit starves the site, and no task is green', a
     assert.equal(await visitor.page.locator('.stepper').count(), role === 'viewer' ? 0 : 1)
     assert.equal(await visitor.page.locator('.charts canvas').count(), 4)
     assert.equal(await visitor.page.locator('main .mark.running:not(.troubled *)').count(), 0)
+    await visitor.sees(/Stack\s+revision 2, \w+[^]*If shoal up fails\s+rollback/, 'main')
     await visitor.assertSound(`service-${role}`)
   }
   assert.deepEqual(operator.faults, [])
