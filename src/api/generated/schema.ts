@@ -4328,6 +4328,19 @@ export const SCHEMA = {
         "note": {
          "type": "string",
          "id": 3
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "stack": {
+         "type": "string",
+         "id": 5
+        },
+        "revision": {
+         "type": "uint32",
+         "id": 6
         }
        }
       },
@@ -7937,6 +7950,11 @@ export const SCHEMA = {
          "oneof": [
           "answersProbes"
          ]
+        },
+        "_isRestarting": {
+         "oneof": [
+          "isRestarting"
+         ]
         }
        },
        "fields": {
@@ -7955,6 +7973,13 @@ export const SCHEMA = {
         "answersProbes": {
          "type": "bool",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isRestarting": {
+         "type": "bool",
+         "id": 5,
          "options": {
           "proto3_optional": true
          }
