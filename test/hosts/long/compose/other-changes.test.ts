@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test'
 import { dispose } from '../../../support/dispose.ts'
 import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
 import { Lab } from '../../../support/lab.ts'
+import { eventually } from '../../../support/until.ts'
 
 const QUICK = { update_config: { monitor: '100ms' } }
 /** Like a database, the site keeps its first password, and answers 500 while its secret is another. */
@@ -42,6 +43,20 @@ async function deploySite(name: string): Promise<LabProject> {
   return site
 }
 
+// It comes first, since a restore of everything needs a cluster without services.
+test('a stack of which the backup has only volumes is not called restored', async () => {
+  const gone = new LabProject(lab, 'gone')
+  gone.save({ services: { db: { ...SLEEPER, volumes: ['data:/data'], deploy: QUICK } }, volumes: { data: {} } })
+  gone.save(`RESTIC_REPOSITORY=${lab.folder}/other\nRESTIC_PASSWORD=x\n`, '../other.env')
+  await gone.run('up')
+  await gone.run('stack rm --detach=false gone')
+  const id = /as backup (\w+)/.exec(await gone.run('backup enable ../other.env'))?.[1]
+  const dataOnly = await gone.run(`backup restore --backup ${id} --yes ../other.env`)
+  await gone.run('backup disable')
+  assert.match(dataOnly, /No service was started for gone/)
+  assert.doesNotMatch(dataOnly, /^Restored/m)
+})
+
 test('a rotation fails if the site then answers 500, and its rollback mends the site', async t => {
   const site = await deploySite('rotated')
   const said = await setSecret(site, 'update --restart rotated', 'second', 1)
@@ -72,15 +87,10 @@ test('a restore names the changed secret, fails by the address, and a volume res
     await site.run('volume restore --yes restored_data'),
   )
   await site.run('service scale restored_web=0')
-  await site.run(undo?.[1] ?? assert.fail('no undo'))
+  const command = undo?.[1] ?? assert.fail('no undo')
+  await eventually('the undo, once the task has stopped', 30_000, async () => site.run(command))
   assert.equal(await lab.ok(1, 'run', '--rm', '-v', 'restored_data:/d', 'busybox', 'cat', '/d/password'), 'third')
-
-  await site.run('stack rm --detach=false restored')
-  await site.run('backup create')
-  const dataOnly = await site.run('backup restore --stack restored --yes')
-  t.diagnostic(dataOnly)
-  assert.match(dataOnly, /No service was started for restored/)
-  assert.doesNotMatch(dataOnly, /^Restored/m)
+  await site.run('backup disable')
 })
 
 test('a rotation warns of a password that a database reads only at its first start', async () => {
