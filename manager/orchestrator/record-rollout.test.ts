@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 import { judgeService } from './record-rollout.ts'
@@ -13,7 +14,7 @@ const START_MS = 1_700_000_000_000
 async function deploy(web: Draft<ServiceSpec> = {}): Promise<TaskWorld> {
   const draft = (id: string, labels: Record<string, string>, spec: Draft<ServiceSpec> = {}) =>
     serviceDraft(
-      { annotations: { name: id, labels }, ...spec },
+      { annotations: { name: id, labels: { [COMPOSE_SERVICE_LABEL]: id, ...labels } }, ...spec },
       { id, rollout: { startedAtMs: START_MS }, lastGood: {} },
     )
   const world = await TaskWorld.create([
@@ -104,4 +105,35 @@ test('a service that fails after its rollout gets a verdict, and keeps its store
   assert.equal(world.service('web').rollout?.state, 'succeeded')
   await world.advance(20_000)
   assert.equal(verdict(world), 'succeeded')
+})
+
+test('a crash loop whose tasks outlast the monitor period is not a success between two crashes', async () => {
+  const world = await deploy()
+  await world.advance(60_000)
+  for (let crashes = 0; crashes < 4; crashes++) {
+    await world.fail(running(world, 'web')[0])
+    await world.advance(13_000)
+  }
+  assert.equal(verdict(world), 'running')
+})
+
+test('an update does not wait for a dependency that keeps crashing', async () => {
+  const world = await deploy()
+  await world.advance(60_000)
+  const crashDatabase = async (): Promise<void> => {
+    await world.fail(world.tasks().find(task => task.serviceId === 'db' && occupiesSlot(task)))
+    await world.run()
+  }
+  for (let crashes = 0; crashes < 2; crashes++) {
+    await crashDatabase()
+    await world.advance(6_000)
+  }
+  await world.fail(running(world, 'db')[0])
+  await world.run()
+  await world.updateService(withImage('b'), 'web')
+  await world.run()
+  assert.equal(verdict(world), 'running')
+  await crashDatabase()
+  assert.equal(verdict(world), 'failed dependency')
+  assert.match(world.service('web').rollout?.reason ?? '', /it waits for db, which keeps crashing/)
 })

@@ -18,8 +18,7 @@ import {
   serviceMode,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
-import { recoveredAtMs, seriesOf } from '../../src/api/swarm/trouble/crash-loop.ts'
-import { remedyFor } from '../../src/api/swarm/trouble/start-remedy.ts'
+import { isCrashLoop, isRecovering, RECOVERY_MS, recoveredAtMs } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { because, failureOf, httpErrors } from '../../src/api/swarm/update-messages.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { isMeantToEnd } from '../start-order/condition.ts'
@@ -27,14 +26,14 @@ import { isReconnecting } from '../store/node-status.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { lacksRollout, rolloutOf } from '../store/rollout.ts'
 import { nameOf } from '../store/stack-objects.ts'
-import { crashOf, isCrash, isInCrashLoop } from '../store/verdict.ts'
+import { crashSeriesOf, isCrash, isInCrashLoop } from '../store/verdict.ts'
 import { isNodeDead, isNodeOpen } from './node-fitness.ts'
 import { ServicePlan } from './service-plan.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
 import { hasPassed, isStuck } from './task-verdicts.ts'
 import { failingTasks } from './update-gates.ts'
 import { missedTimeout } from './update-progress.ts'
-import { explainUpdate, type Blame } from './update-status.ts'
+import { dependencyFailure, explainUpdate, remedyOf, type Blame } from './update-status.ts'
 
 /** How long a task may lack a node before the rollout fails. Stopping tasks may make room meanwhile. */
 const UNPLACED_TIMEOUT_MS = 10_000
@@ -83,7 +82,9 @@ function judgeSettled(plan: ServicePlan): Ending | undefined {
   // A replica that has not crashed lately need not serve for the monitor period again.
   const isSteady = (tasks: readonly Task[]): boolean =>
     !mustComplete && tasks.some(isUp) && !hasJustCrashed(service, tasks, nowMs)
-  const unfinished = wantedSlots(plan).filter(tasks => !isSteady(tasks) && !isSlotDone(plan, tasks, mustComplete))
+  const unfinished = wantedSlots(plan).filter(
+    tasks => !isSteady(tasks) && (isLooping(service, tasks, nowMs) || !isSlotDone(plan, tasks, mustComplete)),
+  )
   if (unfinished.length === 0) return isRolling(service) ? undefined : { state: 'succeeded' }
   // Earlier crashes do not decide a start that is under way, as after a reboot.
   const decided = unfinished.filter(tasks => !tasks.some(task => isStarted(task) && !isStuck(plan, task)))
@@ -96,8 +97,15 @@ function isUp(task: Task): boolean {
 }
 
 function hasJustCrashed(service: Service, tasks: readonly Task[], nowMs: number): boolean {
-  const series = seriesOf(tasks.filter(task => isCrash(service, task)).map(crashOf))
+  const series = crashSeriesOf(service, tasks)
   return series !== undefined && nowMs < recoveredAtMs(series)
+}
+
+/** A replica in a crash loop may well pass between two crashes, so it has to outlive its predecessor first. */
+function isLooping(service: Service, tasks: readonly Task[], nowMs: number): boolean {
+  const series = crashSeriesOf(service, tasks)
+  if (series === undefined || !isCrashLoop(series, nowMs) || !tasks.some(isUp)) return false
+  return !isRecovering(series, nowMs) && nowMs < series.restartAtMs + RECOVERY_MS
 }
 
 function failedUpdate(plan: ServicePlan): Ending {
@@ -176,6 +184,8 @@ function findFailure(plan: ServicePlan, unfinished: readonly (readonly Task[])[]
       reason: `it waits for ${nameOf(job)}, which has failed`,
       taskId: rolloutOf(job).taskId,
     }
+  const broken = isWaiting && !isRolling(service) ? dependencyFailure(plan, sinceMs) : undefined
+  if (broken !== undefined) return { cause: broken.kind, reason: broken.detail, taskId: broken.taskId }
   const unplaced = live.find(task => isUnplaced(task) && lacksNode(task))
   if (unplaced === undefined || mayGetRoom(plan)) return undefined
   const isEarly = plan.waitsUntil(Math.max(changedAtMs(unplaced), sinceMs) + UNPLACED_TIMEOUT_MS)
@@ -219,12 +229,12 @@ function findStall(
   if (timeout === undefined) return undefined
   const [late] = live
   const state = late && `: task ${slotNameOf(late)} ${late.status?.err || `is still ${stateOf(late)}`}`
-  const remedy = remedyFor(plan.service, 'no-progress', late)
+  const remedy = remedyOf(plan, 'no-progress', late)
   return { cause: 'no-progress', reason: `no progress for ${timeout}${state ?? ''}`, taskId: late?.id ?? '', remedy }
 }
 
-function blame({ service }: ServicePlan, cause: FailureKind, task: Task, predicate: string): Blame {
-  const remedy = remedyFor(service, cause, task)
+function blame(plan: ServicePlan, cause: FailureKind, task: Task, predicate: string): Blame {
+  const remedy = remedyOf(plan, cause, task)
   return { cause, reason: `task ${slotNameOf(task)} ${predicate}`, taskId: task.id, remedy }
 }
 

@@ -24,7 +24,7 @@ import { currentTaskOf, hasOutdatedTask } from './slots.ts'
 import { hasPassed } from './task-verdicts.ts'
 import { abandonedTaskOf, failuresIn, isOnTrial } from './update-failures.ts'
 import { slotsBeforePause } from './update-gates.ts'
-import { failUpdate, isAccepted, ownTasks } from './update-status.ts'
+import { dependencyFailure, failUpdate, isAccepted, ownTasks } from './update-status.ts'
 
 /** Ends a running update that has nothing under way, if it has come to an end. */
 export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[]): void {
@@ -135,7 +135,7 @@ export function acceptWithoutUpdate(plan: ServicePlan, slots: readonly WaitingSl
 
 /**
  * Fails a running update in which no new task was created or began to serve within the progress timeout. A task that is
- * initialising its data has no deadline.
+ * initialising its data has no deadline, and an update does not wait for a dependency in a crash loop.
  * @param awaited the other services that the update waits for
  */
 export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[], awaited: string | undefined): void {
@@ -145,6 +145,11 @@ export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[]
     return task === undefined || isTaskServing(task) ? [] : { slot, task }
   })
   if (status === undefined || starting.some(({ task }) => isInitializing(task))) return
+  const broken =
+    awaited !== undefined &&
+    status.state === 'updating' &&
+    dependencyFailure(plan, Math.max(status.startedAtMs, status.progressAtMs ?? 0))
+  if (broken) return failUpdate(plan, broken)
   const [late] = starting
   // The last report of a starting replica may have said that it no longer works on its data.
   const reportedMs = starting

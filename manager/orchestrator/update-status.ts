@@ -2,6 +2,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type {
   Failure,
+  FailureKind,
   Outcome,
   Service,
   Task,
@@ -15,6 +16,7 @@ import { because, waitOf } from '../../src/api/swarm/update-messages.ts'
 import { isRolling } from '../../src/api/swarm/update-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { oldValuesIn } from '../control/blob-values.ts'
+import { crashOfDependency, startingNeighbour } from '../start-order/starting-dependencies.ts'
 import { lacksRollout } from '../store/rollout.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -112,8 +114,23 @@ export function explainUpdate(plan: ServicePlan, failure: Failure | undefined, m
     cause,
     reason: error ? `${message}: ${error}` : message,
     taskId,
-    remedy: remedyFor(plan.service, cause, task),
+    remedy: remedyOf(plan, cause, task),
   }
+}
+
+export function remedyOf(
+  { view, service, nowMs }: ServicePlan,
+  cause: FailureKind,
+  task: Task | undefined,
+): string | undefined {
+  return remedyFor(service, cause, task, startingNeighbour(view, service, nowMs))
+}
+
+/** The failure of a start that waits for a dependency in a crash loop. @param sinceMs earlier crashes do not count */
+export function dependencyFailure({ view, service, nowMs }: ServicePlan, sinceMs: number): Failure | undefined {
+  const task = crashOfDependency(view, service, sinceMs, nowMs)
+  const detail = `it waits for ${task?.serviceAnnotations?.name}, which keeps crashing`
+  return task && { kind: 'dependency', taskId: task.id, detail }
 }
 
 function pause(plan: ServicePlan, state: UpdateState, failure: Failure, message: string): void {

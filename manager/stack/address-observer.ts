@@ -3,7 +3,6 @@ import type { AddressReport, ObservedAddress, StackRevision } from '../../src/ap
 import { ADDRESS_PATIENCE_MS, addressFault, isServerError, meansNotYet } from '../../src/api/swarm/address-report.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
-import { revisionCause } from '../../src/api/swarm/stack.ts'
 import { abortable } from '../../src/base/async/abort.ts'
 import { delayAfter } from '../../src/base/async/backoff.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
@@ -13,6 +12,7 @@ import { isSameData } from '../../src/base/same-data.ts'
 import { mayAwaitDependency } from '../start-order/starting-dependencies.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
+import { rolloutOf } from '../store/rollout.ts'
 import { absentNodes } from './absent-nodes.ts'
 import { listAddresses, servicesNamed, type StackAddress } from './list-addresses.ts'
 import { observeAddresses, type AskNode } from './observe-addresses.ts'
@@ -84,11 +84,13 @@ export class AddressObserver implements AsyncDisposable {
   #takeBaseline(view: StoreView, name: string): void {
     const revisions = view.get('stack', name)?.revisions ?? []
     const revision = revisions.at(-1)
-    if (revision?.outcome?.state !== 'running' || revisionCause(revision) !== 'deployment')
+    if (revision?.outcome?.state !== 'running' || revision.rollbackTo !== undefined)
       return void this.#baselines.delete(name)
-    const { number, addressCheck, createdAtMs } = revision
-    const isFresh = this.#deps.clock.nowMs() - createdAtMs < BASELINE_AGE_MAX_MS
-    if (!isFresh || revisions.length === 1 || this.#baselines.get(name)?.number === number) return
+    const { number, addressCheck, createdAtMs, awaited } = revision
+    if (revisions.length === 1 || this.#baselines.get(name)?.number === number) return
+    // A change by Docker's clients becomes a revision only after it has settled.
+    const starts = servicesNamed(view, name, awaited).map(service => rolloutOf(service).startedAtMs)
+    if (this.#deps.clock.nowMs() - Math.min(createdAtMs, Math.max(0, ...starts)) >= BASELINE_AGE_MAX_MS) return
     const services = servicesNamed(view, name, addressCheck?.services ?? [])
     const routes = listAddresses(view, services, this.#routes).filter(({ isRoute }) => isRoute)
     const baseline = { number, addresses: [] as readonly ObservedAddress[] }

@@ -1,13 +1,17 @@
 /**
- * Finds out whether a service's dependencies are still starting. Many programs exit or wait until their database
+ * Finds out whether a service's dependencies are still starting, or are not going to. Many programs exit or wait until their database
  * answers, which says nothing about their version.
  */
 import type { Service, Task } from '../../src/api/generated/objects.ts'
+import { COMPOSE_SERVICE_LABEL, isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { isTaskDesired, isTaskLive, isTaskServing, isUnplaced } from '../../src/api/swarm/task-state.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { isInCrashLoop, isStalled, servingSinceMs } from '../store/verdict.ts'
+import { rolloutOf } from '../store/rollout.ts'
+import { stackObjects } from '../store/stack-objects.ts'
+import { isCrash, isInCrashLoop, isStalled, servingSinceMs } from '../store/verdict.ts'
+import { isMeantToEnd } from './condition.ts'
 import { findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
 
 /** How long an idle task has to notice that its dependency is there. */
@@ -26,6 +30,40 @@ export function hasLackedDependency(view: StoreView, service: Service, task: Tas
 /** Whether a task that is idle and not healthy may be waiting for a dependency. */
 export function mayAwaitDependency(view: StoreView, service: Service, nowMs: number): boolean {
   return servers(view, service).some(({ target }) => startingUntilMs(view, target, nowMs) > nowMs - NOTICE_MS)
+}
+
+/**
+ * The last crash of a dependency that is down and in a crash loop, if that was after a time. Waiting for it would only
+ * delay the failure. A dependency that is being deployed has its own outcome.
+ */
+export function crashOfDependency(view: StoreView, service: Service, sinceMs: number, nowMs: number): Task | undefined {
+  if (!isComposeService(service.spec?.annotations)) return undefined
+  const crashes = servers(view, service).flatMap(({ target }) => {
+    const all = view.tasksOfService(target.id)
+    const slots = [
+      ...groupBy(
+        all.filter(task => task.desiredState !== 'remove'),
+        taskSlotText,
+      ).values(),
+    ]
+    if (rolloutOf(target).state === 'running' || all.some(task => isTaskDesired(task) && isTaskServing(task))) return []
+    return slots.every(tasks => isInCrashLoop(target, tasks, nowMs))
+      ? slots.flat().filter(task => isCrash(target, task))
+      : []
+  })
+  return crashes.findLast(({ status }) => (status?.appliedAtMs ?? 0) >= sinceMs)
+}
+
+/** The name of a service of the stack that is starting, and that this one does not depend on. */
+export function startingNeighbour(view: StoreView, service: Service, nowMs: number): string | undefined {
+  const stack = stackOf(service.spec?.annotations)
+  if (stack === undefined || !isComposeService(service.spec?.annotations)) return undefined
+  const isUnrelated = (other: Service): boolean =>
+    other.id !== service.id && !findDependencyPath(view, service, other) && !findDependencyPath(view, other, service)
+  const neighbour = stackObjects(view, stack).services.find(
+    other => !isMeantToEnd(other) && isUnrelated(other) && startingUntilMs(view, other, nowMs) === Infinity,
+  )
+  return neighbour?.spec?.annotations?.labels[COMPOSE_SERVICE_LABEL]
 }
 
 /** Without jobs, and without services that depend on this one in turn: those would excuse each other for ever. */

@@ -17,7 +17,7 @@ import {
   occupiesSlot,
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
-import { isCrashLoop, seriesOf, type Crash } from '../../src/api/swarm/trouble/crash-loop.ts'
+import { isCrashLoop, seriesOf, type Crash, type CrashSeries } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { configOf } from '../../src/api/swarm/update-config.ts'
 import { isReconnecting } from './node-status.ts'
 import type { StoreView } from './object-store.ts'
@@ -91,8 +91,12 @@ export function crashOf({ status, spec, restart, isExcused }: Task): Crash {
 }
 
 /** @param tasks those of one slot */
+export function crashSeriesOf(service: Service, tasks: readonly Task[]): CrashSeries | undefined {
+  return seriesOf(tasks.filter(task => isCrash(service, task)).map(crashOf))
+}
+
 export function isInCrashLoop(service: Service, tasks: readonly Task[], nowMs: number): boolean {
-  return isCrashLoop(seriesOf(tasks.filter(task => isCrash(service, task)).map(crashOf)), nowMs)
+  return isCrashLoop(crashSeriesOf(service, tasks), nowMs)
 }
 
 /** Whether the task's node has given up its start, in a version that has run well. */

@@ -1,13 +1,7 @@
 import type { Task } from '../../src/api/generated/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import {
-  isCrashLoop,
-  LIFETIME_MAX_MS,
-  MIN_READY_MS,
-  withCrash,
-  type CrashSeries,
-} from '../../src/api/swarm/trouble/crash-loop.ts'
+import { isCrashLoop, LIFETIME_MAX_MS, withCrash, type CrashSeries } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { crashOf } from '../store/verdict.ts'
 import { SECOND_MS } from './finding.ts'
 
@@ -78,9 +72,4 @@ export class CrashHistory {
 
 export function isLastingLoop(crashes: SlotCrashes, nowMs: number): boolean {
   return isCrashLoop(crashes, nowMs) && endedMs(crashes.last) - crashes.firstMs >= REPORT_DELAY_MS
-}
-
-/** Whether the slot's current task has clearly outlived its predecessor, although the crash loop is not over yet. */
-export function isRecovering({ restartAtMs, lifetimeMs }: SlotCrashes, nowMs: number): boolean {
-  return nowMs > restartAtMs + MIN_READY_MS + 2 * lifetimeMs
 }

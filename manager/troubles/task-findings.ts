@@ -10,11 +10,12 @@ import {
   unmetRequirementsOf,
 } from '../../src/api/swarm/status-messages.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isRecovering } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { unavailableVolumeIn } from '../../src/api/swarm/volume/volume-state.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { hasHung } from '../store/verdict.ts'
-import { endedMs, isLastingLoop, isRecovering, lastEnded, type SlotCrashes } from './crash-history.ts'
+import { endedMs, isLastingLoop, lastEnded, type SlotCrashes } from './crash-history.ts'
 import {
   HOUR_MS,
   MINUTE_MS,

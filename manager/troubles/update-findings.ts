@@ -130,7 +130,8 @@ function whyFailed(
     }
   if (kind === 'not-restarted')
     return { cause: sentence(detail), remedy: 'Its restart policy leaves the replica down.' }
-  if (kind === 'obstacle') return { cause: sentence(detail), remedy: 'Its old tasks were left running.' }
+  if (kind === 'obstacle' || kind === 'dependency')
+    return { cause: sentence(detail), remedy: 'Its old tasks were left running.' }
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??
     lastFailure(service.id, startedMs(service)) ??
@@ -224,8 +225,9 @@ function stackRollback(
   const [task] = summaries
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
-  const why = task && explainFailure(context.view, task, NEW_TASK)
-  const who = failed?.outcome?.service ? `Service ${failed.outcome.service}` : 'A service'
+  const { cause, service = '', reason = '' } = failed?.outcome ?? {}
+  const why = task && cause !== 'address' && explainFailure(context.view, task, NEW_TASK)
+  const fault = `${service ? `Service ${service}` : 'A service'} ${cause === 'address' ? reason : 'did not start'}.`
   return [
     {
       kind: 'rolled-back',
@@ -236,8 +238,8 @@ function stackRollback(
       isEvent: true,
       taskId: task?.id,
       title,
-      cause: why ? `Service ${task.serviceAnnotations?.name} did not start. ${why.cause}` : `${who} did not start.`,
-      remedy: `${why?.remedy ?? `See why in "shoal stack history ${name}".`} Then deploy a correction.`,
+      cause: why ? `Service ${task.serviceAnnotations?.name} did not start. ${why.cause}` : fault,
+      remedy: `${why ? why.remedy : `See why in "shoal stack history ${name}".`} Then deploy a correction.`,
     },
   ]
 }

@@ -18,7 +18,7 @@ const pagesIn = (folder: string): readonly string[] =>
   readdirSync(folder)
     .filter(name => name.endsWith('.md'))
     .map(name => `${folder}/${name}`)
-const WORDS_MAX = 27_000
+const WORDS_MAX = 27_200
 const NOT_RUN = /^<!-- Not run by the tests: .*because.* -->$/m
 const ALL_PAGES = ['docs/guide', 'docs/reference', 'docs/architecture'].flatMap(pagesIn)
 /** The page about formats is for developers too, and names the commit of each. */

@@ -29,7 +29,7 @@ export function noProgress(timeout: string, blocker?: { readonly taskId: string;
 
 /** Completes "update paused" or "update rolled back". */
 export function because({ kind, taskId, detail }: Failure): string {
-  if (kind === 'obstacle' || kind === 'not-restarted') return `because ${detail}`
+  if (kind === 'obstacle' || kind === 'not-restarted' || kind === 'dependency') return `because ${detail}`
   if (kind === 'http-errors') return `due to HTTP errors of task ${taskId}: ${detail}`
   return kind === 'no-progress' ? `due to ${detail}` : `due to failure or early termination of task ${taskId}`
 }

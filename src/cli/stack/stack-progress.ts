@@ -8,6 +8,8 @@ import { MONITOR_NOTE } from '../service/service-progress.ts'
 const LISTED_SERVICES_MAX = 10
 /** Without a terminal, a step that every start takes is printed only if it lasts this long. */
 const ROUTINE_MS = 3_000
+/** A state that returns after this long is news again. */
+const FORGET_MS = 30_000
 
 /** `changes`: only the services that are not as they should be already. `plain`: every step, also on a terminal. */
 export type ProgressMode = 'all' | 'changes' | 'plain' | 'quiet'
@@ -22,8 +24,8 @@ export class StackProgress {
   readonly #listed = new Set<string>()
   /** For each line of the last poll: since when it has been there, and whether it was printed. */
   #lines = new Map<string, { readonly sinceMs: number; readonly isPrinted: boolean }>()
-  /** Printed lines are not repeated while a replica goes round the same states. */
-  readonly #printed = new Set<string>()
+  /** When each printed line was last true. It is not repeated while a replica goes round the same states. */
+  readonly #printed = new Map<string, number>()
 
   constructor(context: Pick<CliContext, 'stdout' | 'clock' | 'progressNotes'>, mode: ProgressMode) {
     this.#context = context
@@ -54,12 +56,12 @@ export class StackProgress {
     this.#lines = new Map()
     for (const { text, isRoutine, isEnd } of [...lines, ...notes]) {
       const { sinceMs = nowMs, isPrinted = false } = before.get(text) ?? {}
-      const isNews = (isEnd || !this.#printed.has(text)) && (!isRoutine || nowMs - sinceMs >= ROUTINE_MS)
+      const isKnown = nowMs - (this.#printed.get(text) ?? -Infinity) < FORGET_MS
+      const isNews = (isEnd || !isKnown) && (!isRoutine || nowMs - sinceMs >= ROUTINE_MS)
       const isDue = !isPrinted && (isNews || this.#mode === 'plain')
       this.#lines.set(text, { sinceMs, isPrinted: isPrinted || isDue })
-      if (!isDue) continue
-      this.#printed.add(text)
-      stdout.write(`${printableLine(text)}\n`)
+      if (isDue || isPrinted || isKnown) this.#printed.set(text, nowMs)
+      if (isDue) stdout.write(`${printableLine(text)}\n`)
     }
   }
 }

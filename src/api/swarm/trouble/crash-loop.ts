@@ -5,7 +5,7 @@ export const CRASHES_MIN = 3
 /** A task that lives longer than this ends the row. */
 export const LIFETIME_MAX_MS = 300_000
 /** A crash loop is over once a task has lived this long, and twice as long as the one before. */
-const RECOVERY_MS = 60_000
+export const RECOVERY_MS = 60_000
 /**
  * How long a restarted task must run before it counts as serving, like `minReadySeconds` in Kubernetes. Otherwise a
  * crash-looping replica would count intermittently.
@@ -51,6 +51,11 @@ export function isCrashLoop(series: CrashSeries | undefined, nowMs: number): boo
 /** When the replica has recovered, unless it crashes again. */
 export function recoveredAtMs({ count, restartAtMs, lifetimeMs }: CrashSeries): number {
   return restartAtMs + Math.max(RECOVERY_MS, count >= CRASHES_MIN ? 2 * lifetimeMs : 0)
+}
+
+/** Whether the replica's task has clearly outlived its predecessor, although the crash loop may not be over yet. */
+export function isRecovering({ restartAtMs, lifetimeMs }: CrashSeries, nowMs: number): boolean {
+  return nowMs > restartAtMs + MIN_READY_MS + 2 * lifetimeMs
 }
 
 /** Whether the series was a crash loop, and that has ended. One more crash must not revive it. */

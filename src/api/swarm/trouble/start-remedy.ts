@@ -9,17 +9,32 @@ export const ERRORS_REMEDY =
   `If the errors end by themselves, raise the label ${WARM_UP_LABEL}. If they are meant, answer 503 with ` +
   `Retry-After, or set ${CHECK_RESPONSES_LABEL}=false.`
 
-/** @returns undefined if no setting helps, or if the task's error names it */
-export function remedyFor(service: Service, cause: FailureKind, task: Task | undefined): string | undefined {
+/**
+ * @param neighbour a service of its stack that is starting, and that it does not depend on
+ * @returns undefined if no setting helps, or if the task's error names it
+ */
+export function remedyFor(
+  service: Service,
+  cause: FailureKind,
+  task: Task | undefined,
+  neighbour?: string,
+): string | undefined {
   if (cause === 'http-errors') return ERRORS_REMEDY
-  if (cause === 'no-progress') return `If it only needs more time, raise the label ${PROGRESS_TIMEOUT_LABEL}.`
+  if (cause === 'no-progress') {
+    const output = task?.status?.healthOutput
+    const check = output === undefined ? '' : `Correct what its health check reports: "${output}". `
+    return `${check}If it only needs more time, raise the label ${PROGRESS_TIMEOUT_LABEL}.`
+  }
+  if (cause === 'dependency') return undefined
   if (task === undefined) return undefined
   const isCompose = isComposeService(service.spec?.annotations)
   if (stateOf(task) === 'complete') return isCompose ? ENDS_BY_ITSELF.compose : ENDS_BY_ITSELF.swarm
   const { err = '', initializing } = task.status ?? {}
   const isUnhealthy = err === '' ? initializing === false : exitIn(err)?.isUnhealthy === true
-  if (!isUnhealthy) return undefined
-  const slow = `If it only starts slowly, raise ${isCompose ? 'healthcheck.start_period' : '--health-start-period'}.`
+  if (!isUnhealthy)
+    return neighbour && exitIn(err) && `If it needs ${neighbour}, which was still starting, add that to its depends_on.`
+  const period = isCompose ? 'healthcheck.start_period' : '--health-start-period'
+  const slow = `Correct what its health check reports or, if it only starts slowly, raise ${period}.`
   if (task.spec?.container?.healthcheck?.test.length) return slow
   const off = isCompose ? '"healthcheck: {disable: true}"' : '--no-healthcheck'
   return `${slow} The health check comes from its image: if it does not fit this command, set ${off}.`

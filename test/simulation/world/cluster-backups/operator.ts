@@ -161,7 +161,10 @@ export class Operator implements Observer {
       world.log(`  refused: ${messageOf(error)}`)
       world.count('refused: the plan of a restore')
       // Retention may delete a backup while the plan is made from it.
-      if (!this.#disturbances.haveHit(stack, beganMs) && !this.#namesDeleted(`${backupId} ${error.message}`))
+      const isDeleted = this.#namesDeleted(`${backupId} ${error.message}`)
+      // The client may have asked the very manager that a fault has hit.
+      const hasLostManager = error.kind === 'unavailable' && world.hosts.some(host => world.wasHit(host, beganMs))
+      if (!this.#disturbances.haveHit(stack, beganMs) && !isDeleted && !hasLostManager)
         world.violate(BACKUPS_RESTORE, `a restore without faults is refused: ${error.message}`)
     })
     if (plan === undefined) return undefined
