@@ -60,7 +60,8 @@ export class WorkWatch {
     this.#watched = watched
     this.#beganMs = this.#sampledAtMs = this.#busyAtMs = watched.clock.monotonicMs()
     this.#onDataAtMs = isStatefulReplica(watched.task) ? this.#busyAtMs : -Infinity
-    this.#lastLook = { atMs: this.#beganMs, hasChanges: false }
+    // Files that it creates at once, such as its log, are covered by its start.
+    this.#lastLook = { atMs: this.#beganMs + 2 * SAMPLE_MS, hasChanges: false }
   }
 
   get isSampleDue(): boolean {

@@ -32,9 +32,11 @@ export function judgeRevision(
   const awaited = services.filter(
     service => awaitedNames.has(nameOf(service)) || (service.followedUntilMs ?? 0) > revision.createdAtMs,
   )
+  // A service that has only waited for a failed one is blamed last.
+  const hasWaited = (service: Service): number => Number(rolloutOf(service).cause === 'dependency')
   const [failed] = awaited
     .filter(service => rolloutOf(service).state === 'failed')
-    .toSorted((a, b) => rolloutOf(a).endedAtMs - rolloutOf(b).endedAtMs)
+    .toSorted((a, b) => hasWaited(a) - hasWaited(b) || rolloutOf(a).endedAtMs - rolloutOf(b).endedAtMs)
   if (failed !== undefined) return failureOf(failed)
   const isRunning = awaited.some(service => rolloutOf(service).state === 'running' && !hasPassed(service))
   if (isRunning || services.some(service => isRestartDue(view, service))) return { state: 'running' }

@@ -1,8 +1,9 @@
 /**
- * Finds out whether a service's dependencies are still starting, or are not going to. Many programs exit or wait until their database
- * answers, which says nothing about their version.
+ * Finds out whether a service's dependencies are still starting, or are not going to. Many programs exit or wait until
+ * their database answers, which says nothing about their version.
  */
 import type { Service, Task } from '../../src/api/generated/objects.ts'
+import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { COMPOSE_SERVICE_LABEL, isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { isTaskDesired, isTaskLive, isTaskServing, isUnplaced } from '../../src/api/swarm/task-state.ts'
@@ -11,7 +12,6 @@ import type { StoreView } from '../store/object-store.ts'
 import { rolloutOf } from '../store/rollout.ts'
 import { stackObjects } from '../store/stack-objects.ts'
 import { isCrash, isInCrashLoop, isStalled, servingSinceMs } from '../store/verdict.ts'
-import { isMeantToEnd } from './condition.ts'
 import { findDependencies, findDependencyPath, type FoundDependency } from './dependencies.ts'
 
 /** How long an idle task has to notice that its dependency is there. */
@@ -61,7 +61,7 @@ export function startingNeighbour(view: StoreView, service: Service, nowMs: numb
   const isUnrelated = (other: Service): boolean =>
     other.id !== service.id && !findDependencyPath(view, service, other) && !findDependencyPath(view, other, service)
   const neighbour = stackObjects(view, stack).services.find(
-    other => !isMeantToEnd(other) && isUnrelated(other) && startingUntilMs(view, other, nowMs) === Infinity,
+    other => !hasRuns(other) && isUnrelated(other) && startingUntilMs(view, other, nowMs) === Infinity,
   )
   return neighbour?.spec?.annotations?.labels[COMPOSE_SERVICE_LABEL]
 }

@@ -54,7 +54,7 @@ const SLOW_CPU = { cpus: 0.15 }
 const NEEDS_DB = { depends_on: ['db'] }
 /** Good and bad starts that look alike share these, so that no label tells them apart. */
 const SHORT = { listen: 20, progress: 100 }
-const SHORTER = { listen: 20, progress: 60 }
+const SHORTER = { listen: 20, progress: 30 }
 
 const SERVES: Wanted = { outcome: 'serves' }
 const LISTEN = 'shoal.update.listen-timeout'
@@ -166,7 +166,7 @@ const GOOD_STARTS: readonly Start[] = [
     program: `${eachSecond(80, 'dd if=/runtime of=/data/$i bs=16k count=1 2>/dev/null')}; exec serve`,
     keys: { ...CHECK, ...VOLUME },
     timeouts: SHORTER,
-    wanted: SERVES,
+    wanted: { outcome: 'waits, serves' },
   },
   {
     name: 'trickle',

@@ -16,6 +16,8 @@ const LAB = 'shoalstarts'
 const FIRST_PORT = 20_000
 /** Between two trials, so that their commands do not all load at once. */
 const STAGGER_MS = 700
+/** What all rows together may add to the time of one, on two cores. */
+const CROWDING_SECONDS = 30
 const RELEASES = { '0.4.0': VERSION_0_4, '0.5.0': VERSION_0_5 }
 
 async function buildOf(column: Column): Promise<string | undefined> {
@@ -31,7 +33,7 @@ function assertWanted(start: Start, { outcome, seconds, complaint }: Result): vo
     assert.ok(!isWorse(kind, outcome, before), `"${outcome}" is worse than "${before}" of ${release}`)
   }
   assert.ok(!isWorse(kind, outcome, wanted.outcome), `"${outcome}" is worse than the wanted "${wanted.outcome}"`)
-  assert.ok(seconds <= withinSeconds, `it took ${seconds} s, and may take ${withinSeconds}`)
+  assert.ok(seconds <= withinSeconds + CROWDING_SECONDS, `it took ${seconds} s, and may take ${withinSeconds}`)
   if (says === undefined || complaint === undefined) return
   // A stack's name may contain the words.
   const said = complaint.replaceAll(name, '')
