@@ -80,7 +80,8 @@ export async function stillInitializing(
     `${service.Spec?.Name} is not healthy after ${humanDuration(stalledMs).toLowerCase()} of waiting. ` +
     'Within the last minute it has changed files in its volumes or moved data, so it may be initialising, and is ' +
     'left running.' +
-    `${section('Last log lines', log)}\nThe deployment goes on; shoal service logs ${service.Spec?.Name} shows more.\n  to keep waiting:  ${again}` +
+    `${section('Last log lines', log)}\nThe deployment goes on; shoal service logs ${service.Spec?.Name} shows more.` +
+    `\n  to keep waiting:  ${again}` +
     (target === undefined ? '' : `\n  to go back:       shoal stack rollback ${stack} ${target}`)
   return new ShoalError('deadline-exceeded', 'still-initializing', message)
 }
