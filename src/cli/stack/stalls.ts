@@ -11,6 +11,9 @@ import type { ServiceProgress } from '../service/service-progress.ts'
 import { readRevisions, type Revision } from './read-revisions.ts'
 import { lastLogLines, section } from './start-failure.ts'
 
+/** A node counts the first minute of a start as work on data, whatever it sees. */
+const UNOBSERVED_MS = 70_000
+
 /**
  * Measures how long a rollout has made no progress. Progress is a slot reaching a task state for the first time, so
  * restarts and repeated cron runs do not count.
@@ -72,7 +75,7 @@ export async function stillInitializing(
   const isInitializing = ({ Status }: Task): boolean => Status?.Initializing === true
   const { service, tasks } = watched.find(each => each.tasks.some(isInitializing)) ?? {}
   const id = tasks?.find(isInitializing)?.ID
-  if (service === undefined || id === undefined) return undefined
+  if (service === undefined || id === undefined || stalledMs < UNOBSERVED_MS) return undefined
   const [log, revisions] = await Promise.all([lastLogLines(context, id), readRevisions(context, stack)])
   const target = rollbackTarget(revisions)
   const again = service.Spec?.Labels?.[COMPOSE_SERVICE_LABEL] === undefined ? 'run the command again' : 'shoal up'

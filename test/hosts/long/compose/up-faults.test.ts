@@ -72,7 +72,7 @@ for (const [fault, strike] of Object.entries(FAULTS))
       const version = `${isBroken ? 'broken' : 'v'}${++versions}`
       const leader = await findLeader()
       shop.save({ version })
-      const command = shop.start('up')
+      const command = shop.start('up', '--progress', 'plain')
       await command.saying(sign)
       strike(command, leader)
       const { status, said } = await command.ended
@@ -97,7 +97,9 @@ test('a rollback skips a broken version whose command was interrupted', async ()
 test('two at once: the slow build of an older folder does not overwrite a newer deployment', async () => {
   const isOvertaken = `wget -qO- http://10.99.0.1:${PORT}/ | grep newer`
   const gate = `${DOCKERFILE}RUN echo building; until ${isOvertaken}; do sleep 1; done\n`
-  const slow = developer.folder('older', { ...FILES, Dockerfile: gate, version: 'older' }).start('up')
+  const slow = developer
+    .folder('older', { ...FILES, Dockerfile: gate, version: 'older' })
+    .start('up', '--progress', 'plain')
   await slow.saying(/\d building/)
   shop.save({ version: (serving = 'newer') })
   await shop.shoal(0, 'up')
