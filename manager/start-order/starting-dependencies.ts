@@ -33,12 +33,13 @@ export function mayAwaitDependency(view: StoreView, service: Service, nowMs: num
 }
 
 /**
- * The last crash of a dependency that is down and in a crash loop, if that was after a time. Waiting for it would only
- * delay the failure. A dependency that is being deployed has its own outcome.
+ * The last crash of a dependency that has to be healthy and is in a crash loop, if that was after a time. Waiting would
+ * only delay the failure. A dependency that is being deployed has its own outcome.
  */
 export function crashOfDependency(view: StoreView, service: Service, sinceMs: number, nowMs: number): Task | undefined {
   if (!isComposeService(service.spec?.annotations)) return undefined
-  const crashes = servers(view, service).flatMap(({ target }) => {
+  const required = servers(view, service).filter(({ condition, isOptional }) => condition === 'healthy' && !isOptional)
+  const crashes = required.flatMap(({ target }) => {
     const all = view.tasksOfService(target.id)
     const slots = [
       ...groupBy(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import { CrashHistory, isLastingLoop } from './crash-history.ts'
+import { CrashHistory, isLastingLoop, isReportedCrash } from './crash-history.ts'
 
 test('one crash does not revive a crash loop that has ended', () => {
   const history = new CrashHistory()
@@ -10,4 +10,14 @@ test('one crash does not revive a crash loop that has ended', () => {
     return isLastingLoop(history.of('s')?.get('1') ?? assert.fail(), atS * 1000)
   }
   assert.deepEqual([10, 30, 50, 250].map(loopsAfterCrash), [false, false, true, false])
+})
+
+test('an exit with status 0 before a long restart delay is a periodic job, and no crash', () => {
+  const exit = (delayNs: number) =>
+    make('Task', {
+      spec: { restart: { condition: 'any', delayNs } },
+      status: { state: 'complete', appliedAtMs: 1_000 },
+    })
+  const reported = [5e9, 60e9].map(delayNs => isReportedCrash(make('Service', {}), exit(delayNs)))
+  assert.deepEqual(reported, [true, false])
 })

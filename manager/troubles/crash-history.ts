@@ -1,12 +1,14 @@
-import type { Task } from '../../src/api/generated/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { isCrashLoop, LIFETIME_MAX_MS, withCrash, type CrashSeries } from '../../src/api/swarm/trouble/crash-loop.ts'
-import { crashOf } from '../store/verdict.ts'
+import { crashOf, isCrash } from '../store/verdict.ts'
 import { SECOND_MS } from './finding.ts'
 
 /** A crash loop is reported once it has lasted this long, since a service may await another that it does not name. */
 const REPORT_DELAY_MS = 30 * SECOND_MS
+/** An exit with status 0 after a longer run, or before a longer restart delay, is how a periodic job works. */
+const QUICK_EXIT_MS = 10 * SECOND_MS
 
 /** The consecutive crashes of one replica slot. */
 export interface SlotCrashes extends CrashSeries {
@@ -29,6 +31,14 @@ export function lastEnded(tasks: readonly Task[]): Task | undefined {
 export function hasFailed(task: Task): boolean {
   const state = stateOf(task)
   return state === 'failed' || state === 'rejected'
+}
+
+/** Whether the task's end is a crash, and worth a trouble. */
+export function isReportedCrash(service: Service, task: Task): boolean {
+  const { atMs, restartAtMs } = crashOf(task)
+  const isPeriodic =
+    stateOf(task) === 'complete' && Math.max(restartAtMs - atMs, atMs - startedMs(task)) > QUICK_EXIT_MS
+  return isCrash(service, task) && !isPeriodic
 }
 
 /**

@@ -7,10 +7,9 @@ import { openPortsNote } from '../../src/api/swarm/labels/closed-ports.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { readSlice } from '../store/follow-store.ts'
 import type { StoreCommit, StoreView } from '../store/object-store.ts'
-import { isCrash } from '../store/verdict.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
-import { CrashHistory, endedMs, lastEnded } from './crash-history.ts'
+import { CrashHistory, endedMs, isReportedCrash, lastEnded } from './crash-history.ts'
 import { dataFindings } from './data-findings.ts'
 import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
 import { nodeFindings, restartNote, type ManagerReachability } from './node-findings.ts'
@@ -63,7 +62,7 @@ export class TroubleDetector {
       this.#summaries.delete(task.serviceId)
       const isNews = action === 'update' && old !== undefined && (isTaskLive(old) || old.isExcused !== task.isExcused)
       const service = isNews && !isTaskLive(task) ? view.get('service', task.serviceId) : undefined
-      if (service !== undefined && isCrash(service, task)) this.#crashes.record(task)
+      if (service !== undefined && isReportedCrash(service, task)) this.#crashes.record(task)
     }
   }
 
@@ -71,7 +70,7 @@ export class TroubleDetector {
   catchUp(view: StoreView, nowMs: number): boolean {
     return readSlice(this.#unread, id => {
       const [service, tasks] = [view.get('service', id), view.tasksOfService(id)]
-      const crashed = tasks.filter(task => service !== undefined && isCrash(service, task))
+      const crashed = tasks.filter(task => service !== undefined && isReportedCrash(service, task))
       for (const task of crashed.sort((a, b) => endedMs(a) - endedMs(b))) this.#crashes.record(task)
       this.#crashes.prune(nowMs, [id])
       if (service !== undefined) this.#summaryOf(view, service)
