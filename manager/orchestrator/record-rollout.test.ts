@@ -11,7 +11,7 @@ import { judgeService } from './record-rollout.ts'
 const START_MS = 1_700_000_000_000
 
 /** A first deployment of `web`, which depends on `db`. */
-async function deploy(web: Draft<ServiceSpec> = {}): Promise<TaskWorld> {
+async function deploy(web: Draft<ServiceSpec> = {}, dependsOn = 'db'): Promise<TaskWorld> {
   const draft = (id: string, labels: Record<string, string>, spec: Draft<ServiceSpec> = {}) =>
     serviceDraft(
       { annotations: { name: id, labels: { [COMPOSE_SERVICE_LABEL]: id, ...labels } }, ...spec },
@@ -20,7 +20,7 @@ async function deploy(web: Draft<ServiceSpec> = {}): Promise<TaskWorld> {
   const world = await TaskWorld.create([
     nodeDraft('n1'),
     draft('db', {}),
-    draft('web', { 'shoal.depends-on': 'db' }, web),
+    draft('web', { 'shoal.depends-on': dependsOn }, web),
   ])
   await world.run()
   return world
@@ -118,7 +118,7 @@ test('a crash loop whose tasks outlast the monitor period is not a success betwe
 })
 
 test('an update does not wait for a dependency that keeps crashing', async () => {
-  const world = await deploy()
+  const world = await deploy({}, 'db:healthy')
   await world.advance(60_000)
   const crashDatabase = async (): Promise<void> => {
     await world.fail(world.tasks().find(task => task.serviceId === 'db' && occupiesSlot(task)))
