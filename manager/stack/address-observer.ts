@@ -14,7 +14,7 @@ import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
 import { rolloutOf } from '../store/rollout.ts'
 import { absentNodes } from './absent-nodes.ts'
-import { listAddresses, servicesNamed, type StackAddress } from './list-addresses.ts'
+import { listAddresses, outgoingAddresses, servicesNamed, type StackAddress } from './list-addresses.ts'
 import { observeAddresses, type AskNode } from './observe-addresses.ts'
 import { updateNewest } from './revisions.ts'
 
@@ -116,8 +116,12 @@ export class AddressObserver implements AsyncDisposable {
         due.revision,
         baseline?.number === due.revision.number ? baseline.addresses : [],
       )
-      const addresses = listAddresses(view, servicesNamed(view, name, services), this.#routes).map(compared)
-      const seen = await abortable(observeAddresses(addresses, turn, this.#deps), signal)
+      const checked = servicesNamed(view, name, services)
+      const addresses = listAddresses(view, checked, this.#routes).map(compared)
+      const seen = await abortable(
+        observeAddresses(addresses, turn, this.#deps, outgoingAddresses(view, checked)),
+        signal,
+      )
       const hasFailed = stored?.isFinal === true
       const isLate = clock.monotonicMs() - beganMs >= patienceMs(view, seen, clock.nowMs())
       const report = { ...seen, isFinal: seen.isFinal || isLate }

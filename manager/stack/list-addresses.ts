@@ -1,7 +1,7 @@
 /** The addresses that `shoal up` prints for a stack's services, and the nodes that can send a request along each. */
 import { portSources } from '../../src/api/engine/port-sources.ts'
 import type { AddressProbe } from '../../src/api/generated/addresses.ts'
-import type { Node, Observation, ObservedAddress, Service } from '../../src/api/generated/objects.ts'
+import type { Node, Observation, ObservedAddress, Service, Task } from '../../src/api/generated/objects.ts'
 import type { PortConfig } from '../../src/api/generated/specs.ts'
 import { portKey } from '../../src/api/swarm/address-report.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
@@ -15,6 +15,7 @@ import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import { LISTEN_TIMEOUT_LABEL, updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isTaskDesired, isTaskServing } from '../../src/api/swarm/task-state.ts'
+import { withoutMask } from '../../src/base/ip-address.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 
@@ -57,6 +58,16 @@ export function listAddresses(
         return reason === undefined ? address : { ...address, seen: unchecked(reason) }
       })
   })
+}
+
+/** The IP addresses of the services' tasks that are being stopped. */
+export function outgoingAddresses(view: StoreView, services: readonly Service[]): ReadonlySet<string> {
+  const tasks = services.flatMap(({ id }) => view.tasksOfService(id))
+  const addressesOf = (some: readonly Task[]): readonly string[] =>
+    some.flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses.map(withoutMask)))
+  // A new task may have got the address of one that has ended.
+  const inUse = new Set(addressesOf(tasks.filter(isTaskDesired)))
+  return new Set(addressesOf(tasks).filter(address => !inUse.has(address)))
 }
 
 export function unchecked(note: string): Observation {

@@ -42,6 +42,17 @@ test('one answer is enough, and a dead node does not delay it', async () => {
   assert.deepEqual([fault, isFinal, tookMs], [undefined, true, 200])
 })
 
+test('the answer of a replaced task proves nothing, and no address of a task is stored', async () => {
+  const answeredBy = async (responder: string) => {
+    const askNode: AskNode = async () => [{ state: 'answered', note: '', responder }]
+    const addresses = [address('shop.test/', [node('n')])]
+    const report = await observeAddresses(addresses, 0, { askNode, clock: new FakeClock() }, new Set(['10.0.0.5']))
+    return [report.addresses[0]?.seen, report.isFinal]
+  }
+  assert.deepEqual(await answeredBy('10.0.0.5'), [{ state: 'silent', note: 'a replaced task has answered' }, false])
+  assert.deepEqual(await answeredBy('10.0.0.6'), [{ state: 'answered', note: '' }, true])
+})
+
 test('a spare port may be silent, but neither a route nor all ports', async () => {
   const faultOf = async (key: string, ...states: readonly AddressState[]) =>
     (await observe([address('80/tcp', NODES), address(key, NODES)], { n: states })).fault

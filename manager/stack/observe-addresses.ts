@@ -14,6 +14,7 @@ const STRAGGLER_MS = 200
 const PROXY_FAULTS_MAX = 20
 /** If nodes disagree, the first of these counts. */
 const PRECEDENCE = ['answered', 'guarded', 'plain', 'silent', 'unchecked', 'unserved'] as const
+const OLD_ANSWER: Observation = { state: 'silent', note: 'a replaced task has answered' }
 
 /** @returns one observation for each probe; none if the node cannot send requests; undefined if it does not respond */
 export type AskNode = (nodeId: string, survey: Omit<AddressSurvey, 'id'>) => Promise<readonly Observation[] | undefined>
@@ -21,11 +22,15 @@ export type AskNode = (nodeId: string, survey: Omit<AddressSurvey, 'id'>) => Pro
 /** By address and node, what was seen. */
 type Replies = ReadonlyMap<StackAddress, Map<Node, Observation>>
 
-/** @param turn the number of earlier attempts, so that each asks other nodes */
+/**
+ * @param turn the number of earlier attempts, so that each asks other nodes
+ * @param outgoing the IP addresses of replaced tasks. A proxy that is late still has them, but they prove nothing
+ */
 export async function observeAddresses(
   addresses: readonly StackAddress[],
   turn: number,
   { askNode, clock }: { readonly askNode: AskNode; readonly clock: Clock },
+  outgoing: ReadonlySet<string> = new Set(),
 ): Promise<AddressReport> {
   const replies: Replies = new Map(addresses.map(address => [address, new Map()]))
   const questions = new Map<Node, StackAddress[]>()
@@ -43,8 +48,10 @@ export async function observeAddresses(
         nodeAddress: node.status?.addr ?? '',
       })
       if (seen === undefined) return
-      for (const [at, address] of own.entries())
-        replies.get(address)?.set(node, seen[at] ?? unchecked('the node cannot send requests'))
+      for (const [at, address] of own.entries()) {
+        const { responder = '', ...reply } = seen[at] ?? unchecked('the node cannot send requests')
+        replies.get(address)?.set(node, outgoing.has(responder) ? OLD_ANSWER : reply)
+      }
       if (asked.every(hasReply) && addressFault({ addresses: merged() }) === undefined)
         straggling ??= clock.after(STRAGGLER_MS, () => resolve(undefined))
     }

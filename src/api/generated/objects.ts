@@ -770,12 +770,14 @@ export type AddressState = 'unchecked' | 'answered' | 'guarded' | 'plain' | 'sil
  * What a request along an address has shown. note: why the application has not answered.
  * status: of the application's response; absent for a port, and from nodes up to 0.5.0.
  * asks_to_retry: the response had a Retry-After header, as a maintenance page has.
+ * responder: the address of the task that has answered; only in a node's report, never stored.
  */
 export interface Observation {
   readonly state: AddressState
   readonly note: string
   readonly status?: number
   readonly asksToRetry?: boolean
+  readonly responder?: string
 }
 
 /**

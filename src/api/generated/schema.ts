@@ -10218,6 +10218,11 @@ export const SCHEMA = {
          "oneof": [
           "asksToRetry"
          ]
+        },
+        "_responder": {
+         "oneof": [
+          "responder"
+         ]
         }
        },
        "fields": {
@@ -10239,6 +10244,13 @@ export const SCHEMA = {
         "asksToRetry": {
          "type": "bool",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "responder": {
+         "type": "string",
+         "id": 5,
          "options": {
           "proto3_optional": true
          }

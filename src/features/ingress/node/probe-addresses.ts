@@ -131,7 +131,13 @@ async function probeRoute(
   const response = await requestOnce(url, { ...deps, expectsHeader: proxyProtocol.some(coversLoopback) })
   const { address, status, asksToRetry } = response
   if (address !== undefined)
-    return { state: lacksCertificate ? 'plain' : 'answered', note: '', status, ...(asksToRetry && { asksToRetry }) }
+    return {
+      state: lacksCertificate ? 'plain' : 'answered',
+      note: '',
+      status,
+      responder: address,
+      ...(asksToRetry && { asksToRetry }),
+    }
   const needsHttps = route.isHttpsOnly === true || steps.some(({ kind }) => kind === 'auth')
   const seen = lacksCertificate && needsHttps ? unchecked('it waits for its certificate') : proxyAnswer(response, steps)
   return seen.state === 'silent' ? seen : orClosed(seen)
