@@ -42,9 +42,11 @@ import type { RaftStop } from './raft/raft-stop.ts'
 import { RAFT_MESSAGES } from './raft/peer-stream.ts'
 import { messagesHandler, registerRaftService } from './raft/raft-service.ts'
 import { registerClusterVolumes } from './csi/node-service.ts'
+import { judgeService } from './orchestrator/record-rollout.ts'
 import { registerServices, summonHandler, workOf } from './register-services.ts'
 import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
+import { recordExternalChanges } from './stack/revisions.ts'
 import { StackService } from './stack/stack-service.ts'
 import { ReplicatedStore } from './store/replicated-store.ts'
 import { TroubleCache } from './troubles/trouble-cache.ts'
@@ -355,10 +357,12 @@ export class Manager implements AsyncDisposable {
     for (const { method, handler, policy } of [...this.#featureRpcs, this.#troubles.rpc])
       server.handle(method, handler, policy)
     const control = new ControlService({
+      recordRevision: (tx, stack, nowMs) => recordExternalChanges(tx, stack, 'ignore', nowMs),
       store,
       clock,
       random,
       post,
+      judge: judgeService,
       confirmRead: signal => raft.confirmRead(signal),
       secrets: { joinToken: rootPem => createJoinToken(rootPem, random), unlockKey: () => createUnlockKey(random) },
       membership: {

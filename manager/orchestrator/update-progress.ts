@@ -1,8 +1,8 @@
 /** How an update ends without exceeding its failure ratio: it completes, pauses as asked, or cannot go on. */
 import { hasUnfinishedUpdate, isRolling } from '../../src/api/swarm/update-state.ts'
 import { NS_PER_MS } from '../../src/api/swarm/defaults.ts'
-import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
-import type { Task, UpdateStatus } from '../../src/api/generated/objects.ts'
+import { haveSameTasks, withProvenSpec } from '../../src/api/swarm/last-good.ts'
+import type { Failure, Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import {
   hasEndedByItself,
   hasFailedByItself,
@@ -15,14 +15,7 @@ import {
 import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { configOf, watchMsOf } from '../../src/api/swarm/update-config.ts'
-import {
-  dueToFailure,
-  dueToStall,
-  httpErrorsIn,
-  obstacleIn,
-  plannedPause,
-  stallIn,
-} from '../../src/api/swarm/update-messages.ts'
+import { failureOf, noProgress, plannedPause, taskEnded } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import { reportsSinceMs, servingSinceMs } from '../store/verdict.ts'
 import type { ServicePlan } from './service-plan.ts'
@@ -31,7 +24,7 @@ import { currentTaskOf, hasOutdatedTask } from './slots.ts'
 import { hasPassed } from './task-verdicts.ts'
 import { abandonedTaskOf, failuresIn, isOnTrial } from './update-failures.ts'
 import { slotsBeforePause } from './update-gates.ts'
-import { failUpdate, isAccepted, ownTasks } from './update-status.ts'
+import { dependencyFailure, failUpdate, isAccepted, ownTasks } from './update-status.ts'
 
 /** Ends a running update that has nothing under way, if it has come to an end. */
 export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[]): void {
@@ -47,7 +40,8 @@ export function concludeUpdate(plan: ServicePlan, slots: readonly WaitingSlot[])
   // The pause comes only after the new tasks have been watched, so that an early crash fails the update instead.
   if (slotsBeforePause(plan, slots) > 0 || plan.waitsUntil(watchEndMs(plan))) return
   const message = plannedPause(slots.length - left.length, slots.length)
-  const updateStatus = { ...status, state: 'paused', message, pausedByUser: true, isPastPause: true } as const
+  const wait = { kind: 'approval', detail: '' } as const
+  const updateStatus = { ...status, state: 'paused', message, wait, pausedByUser: true, isPastPause: true } as const
   plan.updateService({ ...plan.service, updateStatus })
 }
 
@@ -61,9 +55,9 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
     return failuresIn(plan, slot).length > 0 && !isTaskServing(currentTaskOf(plan, slot) ?? {})
   }
   // A slot whose task has failed for good will never pass, so the update need not wait for its deadline.
-  const awaited = unfinished.filter(slot => !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
-  if (awaited[0] !== undefined && !awaited.includes(undefined))
-    return failUpdate(plan, configOf(plan.service).failureAction, dueToFailure(awaited[0]))
+  const isAnyAlive = slots.some(slot => abandonedTaskOf(plan, slot) === undefined)
+  const awaited = unfinished.filter(slot => !isAnyAlive || !isTolerated(slot)).map(slot => abandonedTaskOf(plan, slot))
+  if (awaited[0] !== undefined && !awaited.includes(undefined)) return failUpdate(plan, failureByEnd(awaited[0]))
   const isAnyLeft = unfinished.length > 0 && (unfinished.length === slots.length || !unfinished.every(isTolerated))
   if (isAnyLeft || plan.waitsUntil(watchEndMs(plan))) {
     if (before.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
@@ -71,8 +65,7 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   }
   const isRollback = status.state === 'rollback-started'
   // Keep these rollback reasons in the message, because no failed task records them.
-  const keepsReason =
-    isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message) ?? obstacleIn(status.message)) !== undefined
+  const keepsReason = isRollback && (failureOf(status)?.kind ?? 'task-ended') !== 'task-ended'
   const skipped = plan
     .tasks()
     .filter(task => occupiesSlot(task) && plan.isDirty(task) && isOnPausedNode(plan, task)).length
@@ -84,9 +77,14 @@ function complete(plan: ServicePlan, before: UpdateStatus, slots: readonly Waiti
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.
-  const { lastGood: _, ...proven } = plan.service
-  const updateStatus = { ...status, state, message, completedAtMs: plan.nowMs } as const
-  plan.updateService({ ...(slots.length > 0 ? proven : plan.service), updateStatus })
+  const updateStatus = { ...status, state, message, wait: undefined, completedAtMs: plan.nowMs } as const
+  plan.updateService({ ...(slots.length > 0 ? withProvenSpec(plan.service) : plan.service), updateStatus })
+}
+
+/** A task that the cluster has stopped, as for a drain, is not blamed. */
+function failureByEnd(task: Task): Failure {
+  if (hasEndedByItself(task)) return taskEnded(task)
+  return { kind: 'not-restarted', taskId: '', detail: `task ${task.id} was stopped, and is not restarted` }
 }
 
 /** Until when the end of one of the update's serving tasks would count as a failure. */
@@ -118,24 +116,26 @@ function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots:
   const { failureAction } = configOf(plan.service)
   const isRetry = (task: Task): boolean =>
     task.restart?.byUpdate === false && (task.meta?.createdAtMs ?? 0) >= startedAtMs && !plan.isDirty(task)
-  const hasFailedAgain = (task: Task): boolean => hasEndedByItself(task) && isRetry(task) && !isAccepted(plan, task)
+  const hasFailedAgain = (task: Task): boolean =>
+    hasEndedByItself(task) && task.isExcused !== true && isRetry(task) && !isAccepted(plan, task)
   const again = failureAction === 'continue' ? undefined : plan.tasks().findLast(hasFailedAgain)
   const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
   const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])
-  if (failed !== undefined) failUpdate(plan, failureAction, dueToFailure(failed))
+  if (failed !== undefined) failUpdate(plan, failureByEnd(failed))
 }
 
 /** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has passed. */
 export function acceptWithoutUpdate(plan: ServicePlan, slots: readonly WaitingSlot[]): void {
-  const { lastGood, ...service } = plan.service
-  if (lastGood === undefined || hasUnfinishedUpdate(service)) return
-  if (haveSameTasks(lastGood.spec, service.spec) || slots.some(slot => isSlotDone(plan, slot)))
-    plan.updateService(service)
+  const { service } = plan
+  const { lastGood } = service
+  if (lastGood === undefined || lastGood.isHeld === true || hasUnfinishedUpdate(service)) return
+  const isProven = lastGood.hasAddressFailed !== true && slots.some(slot => isSlotDone(plan, slot))
+  if (isProven || haveSameTasks(lastGood.spec, service.spec)) plan.updateService(withProvenSpec(service))
 }
 
 /**
  * Fails a running update in which no new task was created or began to serve within the progress timeout. A task that is
- * initialising its data has no deadline.
+ * initialising its data has no deadline, and an update does not wait for a dependency in a crash loop.
  * @param awaited the other services that the update waits for
  */
 export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[], awaited: string | undefined): void {
@@ -145,6 +145,11 @@ export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[]
     return task === undefined || isTaskServing(task) ? [] : { slot, task }
   })
   if (status === undefined || starting.some(({ task }) => isInitializing(task))) return
+  const broken =
+    awaited !== undefined &&
+    status.state === 'updating' &&
+    dependencyFailure(plan, Math.max(status.startedAtMs, status.progressAtMs ?? 0))
+  if (broken) return failUpdate(plan, broken)
   const [late] = starting
   // The last report of a starting replica may have said that it no longer works on its data.
   const reportedMs = starting
@@ -158,9 +163,10 @@ export function enforceDeadline(plan: ServicePlan, slots: readonly WaitingSlot[]
   const timeout = missedTimeout(plan, Math.max(progressMs, reportedMs))
   if (timeout === undefined) return
   const blocker = late && { taskId: late.task.id, state: describeBlocker(plan, late.slot, late.task) }
-  const because =
-    awaited === undefined ? dueToStall(timeout, blocker) : dueToStall(`${timeout} of waiting for ${awaited}`)
-  failUpdate(plan, configOf(plan.service).failureAction, because)
+  failUpdate(
+    plan,
+    awaited === undefined ? noProgress(timeout, blocker) : noProgress(`${timeout} of waiting for ${awaited}`),
+  )
 }
 
 /**

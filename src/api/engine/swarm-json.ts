@@ -1,4 +1,5 @@
 /** JSON shapes of the Docker Engine API for Swarm objects (its public OpenAPI description, Apache-2.0). */
+import type { FailureKind, WaitKind } from '../generated/objects.ts'
 import type {
   ClusterInfo,
   GenericResources,
@@ -259,6 +260,8 @@ export interface TaskStatus {
   readonly PortStatus?: PortStatus | null
   /** Shoal only, of a starting task with data. True: it must not be interrupted. False: it is idle and unhealthy. */
   readonly Initializing?: boolean
+  /** Shoal extension: it runs without a health check, but does not listen on an exposed port yet. */
+  readonly Opening?: boolean
 }
 
 export interface Task {
@@ -358,6 +361,11 @@ export interface Service {
   }
   /** Shoal extension, in lists with `status` and `rollout`. */
   readonly Rollout?: RolloutOutcome
+  /**
+   * Shoal extension, likewise: what the leader says of the service now. That is its rollout while one runs, and
+   * otherwise the same judgement of its present tasks. `Wait`: what its update waits for.
+   */
+  readonly Verdict?: RolloutOutcome & { readonly Wait?: WaitKind }
   readonly ServiceStatus?: {
     readonly RunningTasks?: number
     readonly DesiredTasks?: number
@@ -406,7 +414,14 @@ export interface Secret {
 /** Shoal extension: the answer to the update of a secret or config with `?rotate=1`. An older leader gives none. */
 export interface RotationAnswer {
   /** Those that use it. `Note` says why one has an old value, and is empty if its spec has the new one. */
-  readonly Services: readonly { readonly ID: string; readonly Name: string; readonly Note: string }[]
+  readonly Services: readonly {
+    readonly ID: string
+    readonly Name: string
+    readonly Note: string
+    readonly Warnings?: readonly string[]
+    /** The revision whose outcome says whether the stack's addresses answer after the update. */
+    readonly Revision?: { readonly Stack: string; readonly Number: number }
+  }[]
 }
 
 export interface ConfigSpec {
@@ -496,4 +511,8 @@ export interface RolloutOutcome {
   /** The service that has failed, and the task whose logs explain why. */
   readonly Service?: string
   readonly TaskID?: string
+  /** Absent if version 0.5.0 or earlier has ended it. */
+  readonly Cause?: FailureKind
+  /** The setting that would have allowed the start, as a sentence. */
+  readonly Remedy?: string
 }
