@@ -76,7 +76,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/image-updates', {
     covers: 'src/features/image-updates',
-    tests: 'image-updates:110 tag-lists:5 image-updates-follow:30',
+    tests: 'image-updates:160 tag-lists:5 image-updates-follow:30',
   }),
   row('long/ingress', {
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
@@ -229,7 +229,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/services', {
     covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
     tests: `early-pulls:65 successors:60 placement:45 start-order:30 automation:40 safer-updates:170 guarantees:180
-      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:240`,
+      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:290`,
     related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
   }),
   row('long/simulation', {

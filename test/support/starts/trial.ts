@@ -52,10 +52,19 @@ export class Trial {
     this.#site = { port: this.#isRouted ? 80 : port, hostName: `${start.name}.example.test` }
   }
 
+  /** Deploys the version that is to be updated, or to crash. */
+  async prepare(): Promise<void> {
+    const { occasion, name } = this.#start
+    if (occasion === 'first deployment') return
+    const version = occasion === 'update' ? 'old' : 'new'
+    const { state, said } = await this.#up(version)
+    assert.equal(state, 'succeeded', said)
+    await eventually(`${name} serves at first`, 60_000, async () => (await this.#serves(version)) || undefined)
+  }
+
   async run(): Promise<Result> {
     const { occasion, hasVisitors } = this.#start
     if (occasion === 'crash') return this.#crash()
-    if (occasion === 'update') await this.#prepare('old')
     using _visitors = hasVisitors ? this.#host.visit(this.#site) : undefined
     this.#beganMs = performance.now()
     return await this.#watch(this.#deploy())
@@ -65,18 +74,7 @@ export class Trial {
     return Math.round((performance.now() - this.#beganMs) / 1000)
   }
 
-  async #prepare(version: Version): Promise<void> {
-    const { state, said } = await this.#up(version)
-    assert.equal(state, 'succeeded', said)
-    await eventually(
-      `${this.#start.name} serves at first`,
-      60_000,
-      async () => (await this.#serves(version)) || undefined,
-    )
-  }
-
   async #crash(): Promise<Result> {
-    await this.#prepare('new')
     const [id = ''] = await this.#running('new')
     this.#beganMs = performance.now()
     // The status says nothing, since the command may end with its container.

@@ -14,8 +14,8 @@ import { releasedBuild, VERSION_0_4, VERSION_0_5 } from '../../upgrade/released-
 
 const LAB = 'shoalstarts'
 const FIRST_PORT = 20_000
-/** Between two trials, so that their commands do not all load at once. */
-const STAGGER_MS = 700
+/** Between two trials. A crowd of deployments would take longer to start a container than some rows' timeouts allow. */
+const STAGGER_MS = 1500
 /** What all rows together may add to the time of one, on two cores. */
 const CROWDING_SECONDS = 30
 const RELEASES = { '0.4.0': VERSION_0_4, '0.5.0': VERSION_0_5 }
@@ -28,11 +28,12 @@ async function buildOf(column: Column): Promise<string | undefined> {
 function assertWanted(start: Start, { outcome, seconds, complaint }: Result): void {
   const { name, kind, known: wanted = start.wanted } = start
   const { withinSeconds = Infinity, says } = wanted
+  const seen = `"${outcome}" after ${seconds} s\n${complaint ?? ''}`
   for (const release of ['0.4.0', '0.5.0'] as const) {
     const [before] = RECORDED[release][name] ?? assert.fail(`${release} has no record`)
-    assert.ok(!isWorse(kind, outcome, before), `"${outcome}" is worse than "${before}" of ${release}`)
+    assert.ok(!isWorse(kind, outcome, before), `worse than "${before}" of ${release}: ${seen}`)
   }
-  assert.ok(!isWorse(kind, outcome, wanted.outcome), `"${outcome}" is worse than the wanted "${wanted.outcome}"`)
+  assert.ok(!isWorse(kind, outcome, wanted.outcome), `worse than the wanted "${wanted.outcome}": ${seen}`)
   assert.ok(seconds <= withinSeconds + CROWDING_SECONDS, `it took ${seconds} s, and may take ${withinSeconds}`)
   if (says === undefined || complaint === undefined) return
   // A stack's name may contain the words.
@@ -50,11 +51,13 @@ test('each start ends as its user wants, and no worse than in a release', { conc
   const starts = names.map(name => STARTS.find(start => start.name === name) ?? assert.fail(`no start is ${name}`))
   await using host = await Host.start(LAB, await buildOf(column))
   const seen: Record<string, Seen> = {}
+  const trials = starts.map((start, at) => ({ start, trial: new Trial(host, start, FIRST_PORT + at) }))
+  await Promise.all(trials.map(async ({ trial }, at) => sleep((at * STAGGER_MS) / 2).then(async () => trial.prepare())))
   await Promise.all(
-    starts.map(async (start, at) =>
+    trials.map(async ({ start, trial }, at) =>
       t.test(start.name, async each => {
         await sleep(at * STAGGER_MS)
-        const result = await new Trial(host, start, FIRST_PORT + at).run()
+        const result = await trial.run()
         seen[start.name] = [result.outcome, result.seconds]
         each.diagnostic(`${result.outcome}, ${result.seconds} s\n${result.complaint ?? ''}`.trim())
         if (column === 'now') assertWanted(start, result)
