@@ -212,6 +212,7 @@ export class Session {
       const response = await heartbeats.call({
         sessionId: this.#sessionId,
         appliedNetworks: revisionsOf(executor),
+        nowMs: Math.round(this.#options.clock.nowMs()),
         ...(isSameTrust(trusts, reported) ? {} : { tlsInfo: trusts }),
         ...(usages.length > 0 && { usages: { tasks: usages } }),
         ...(load !== undefined && load.number !== sentLoad && { load }),

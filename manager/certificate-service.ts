@@ -7,6 +7,7 @@ import type {
 } from '../src/api/generated/ca.ts'
 import type { Cluster, IssuedCertificate, Node, RootCa } from '../src/api/generated/objects.ts'
 import type { NodeRole } from '../src/api/generated/specs.ts'
+import { expiryNowMs } from '../src/base/clock.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import { createId } from '../src/base/ids.ts'
 import type { RpcContext } from '../src/base/rpc.ts'
@@ -107,7 +108,12 @@ export class CertificateService {
       if (node === undefined) return
       if (node.description !== undefined || node.role !== 'worker')
         throw new ShoalError('permission-denied', 'not-allowed', `node ${id} has joined: only a manager may remove it`)
-      removeNode(tx, { ref: id, force: true, nowMs: this.#deps.clock.nowMs() }, { isMember: () => false })
+      const { clock } = this.#deps
+      removeNode(
+        tx,
+        { ref: id, force: true, nowMs: clock.nowMs(), expiryNowMs: expiryNowMs(clock) },
+        { isMember: () => false },
+      )
     }, context.signal)
     return {}
   }

@@ -4,6 +4,7 @@ import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import { Allocator } from './allocator/allocator.ts'
 import { Autoscaler } from './autoscale/autoscaler.ts'
+import { ClockMender } from './clock/clock-mender.ts'
 import { noteLinkLayouts } from './control/link-order.ts'
 import { CsiController, type CsiAccess } from './csi/csi-controller.ts'
 import { PublicationReconciler } from './csi/publication-reconciler.ts'
@@ -86,6 +87,10 @@ export class LeaderWork implements AsyncDisposable {
       askNode: async (nodeId, survey) => (await this.dispatcher.surveyAddresses(nodeId, survey))?.observations,
     })
     this.#services = [
+      new ClockMender(
+        components,
+        features.flatMap(({ kinds = [] }) => kinds),
+      ),
       this.logBroker,
       ...(components.troubleMonitor === undefined ? [] : [components.troubleMonitor]),
       ...works.flatMap(work => work?.services ?? []),

@@ -53,6 +53,7 @@ import { createService, removeService, updateService } from './service-commands.
 import { serviceStatusOf } from './service-statuses.ts'
 import { watchObjects } from './watch-objects.ts'
 import { refuseUnresolved } from './check-secret-variables.ts'
+import { expiryNowMs } from '../../src/base/clock.ts'
 
 /** Operations on the raft group that control needs. */
 export interface ControlMembership extends ManagerMembership {
@@ -245,7 +246,9 @@ export class ControlService {
       if (tx.claim(request.requestId ?? '', 'removed') !== undefined) return
       checkTarget(tx, request.deployer, request.kind, ref)
       keepingProtection(tx, this.#routes, () =>
-        removeOne(tx, request, () => removeNode(tx, { ref, force, nowMs }, membership)),
+        removeOne(tx, request, () =>
+          removeNode(tx, { ref, force, nowMs, expiryNowMs: expiryNowMs(clock) }, membership),
+        ),
       )
     }, signal)
     return {}

@@ -41,7 +41,7 @@ export function updateNode(tx: StoreTx, request: UpdateObjectRequest, membership
  */
 export function removeNode(
   tx: StoreTx,
-  options: { readonly ref: string; readonly force: boolean; readonly nowMs: number },
+  options: { readonly ref: string; readonly force: boolean; readonly nowMs: number; readonly expiryNowMs?: number },
   membership: Pick<ManagerMembership, 'isMember'>,
 ): void {
   const node = findObject(tx, 'node', options.ref)
@@ -61,7 +61,9 @@ export function removeNode(
     tx.update('cluster', {
       ...cluster,
       removedNodes: [
-        ...cluster.removedNodes.filter(removed => !isForgettable(cluster, removed.removedAtMs, options.nowMs)),
+        ...cluster.removedNodes.filter(
+          removed => !isForgettable(cluster, removed.removedAtMs, options.expiryNowMs ?? options.nowMs),
+        ),
         { nodeId: node.id, removedAtMs: options.nowMs },
       ],
     })

@@ -103,7 +103,9 @@ export interface DispatcherComponents extends SessionMessageParts {
   /** Takes a heartbeat's load, and says whether more is wanted. */
   readonly load?: { exchange(nodeId: string, load: NodeLoad | undefined): boolean }
   /** Takes a heartbeat's report, and returns the services whose responses are wanted. */
-  readonly reports?: { exchange(nodeId: string, report: NodeReport | undefined): readonly string[] } | undefined
+  readonly reports?:
+    | { exchange(nodeId: string, report: NodeReport | undefined, nowMs?: number): readonly string[] }
+    | undefined
   /** Resource usage of tasks, for autoscaling. */
   readonly usages?: {
     /** Ids of the tasks that this node measures until its next heartbeat. */
@@ -253,7 +255,7 @@ export class Dispatcher implements AsyncDisposable {
     )
     if (own.length > 0) this.#deps.usages?.record(own)
     const measured = this.#deps.usages?.wanted(session.nodeId) ?? []
-    const watched = this.#deps.reports?.exchange(session.nodeId, request.report) ?? []
+    const watched = this.#deps.reports?.exchange(session.nodeId, request.report, request.nowMs) ?? []
     for (const probe of request.probes?.hosts ?? []) this.#takeProbe(probe, periodMs)
     const probed = this.#restarts.wantedFrom(session.nodeId)
     const jitterMs = (2 * this.#deps.random.next() - 1) * Math.min(HEARTBEAT_JITTER_MS, periodMs / 10)

@@ -60,7 +60,7 @@ export interface ManagerFeature<Work extends FeatureWork = FeatureWork> extends 
   /** The name of the feature's folder. */
   readonly name: string
   /** The resource types that the feature owns in the store. */
-  readonly kinds?: readonly Pick<ResourceKind<unknown>, 'type'>[]
+  readonly kinds?: readonly ResourceKind<unknown>[]
   /**
    * Called once for each manager.
    * @param work what lead() returned for the present leadership; throws if this manager no longer leads

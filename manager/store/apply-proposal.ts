@@ -49,7 +49,9 @@ export function applyProposal(
     }
     const meta: Meta = {
       version: index,
-      createdAtMs: old?.meta?.createdAtMs ?? proposal.proposedAtMs,
+      createdAtMs: old?.meta
+        ? Math.min(old.meta.createdAtMs, object.meta?.createdAtMs || Infinity)
+        : proposal.proposedAtMs,
       updatedAtMs: proposal.proposedAtMs,
     }
     const stored = kind === 'task' ? leanTask(object as Task, meta, old as Task | undefined) : withMeta(object, meta)

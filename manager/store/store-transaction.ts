@@ -17,6 +17,8 @@ export interface PendingWrite {
   readonly kind: ObjectKind
   readonly object: AnyObject
   readonly baseVersion: number
+  /** Set by an update that moves the object's creation to an earlier time. */
+  readonly createdAtMs?: number
 }
 
 /** Input of a transaction. */
@@ -130,7 +132,15 @@ export class StoreTransaction implements StoreTx {
       throw new ShoalError('unknown', 'out-of-sequence', 'update out of sequence')
     if (nameOf(kind, object) !== nameOf(kind, old)) this.#checkName(kind, object)
     assertInvariants(kind, old, object)
-    this.#write({ action: 'update', kind, object, baseVersion: this.#versionOf(old) })
+    const createdAtMs = object.meta?.createdAtMs ?? 0
+    const isRedated = createdAtMs > 0 && createdAtMs < (old.meta?.createdAtMs ?? 0)
+    this.#write({
+      action: 'update',
+      kind,
+      object,
+      baseVersion: this.#versionOf(old),
+      ...(isRedated && { createdAtMs }),
+    })
   }
 
   remove(kind: ObjectKind, id: string): void {
@@ -194,16 +204,16 @@ function foldTwo(before: PendingWrite, write: PendingWrite): PendingWrite | unde
   const { baseVersion } = before
   if (before.action === 'create')
     return write.action === 'remove' ? undefined : { ...write, action: 'create', baseVersion }
-  return { ...write, action: write.action === 'create' ? 'update' : write.action, baseVersion }
+  return { ...before, ...write, action: write.action === 'create' ? 'update' : write.action, baseVersion }
 }
 
 /**
  * The write as stored in a log entry: object.meta.version is the version that it is based on; a removal names only the
  * object.
  */
-export function actionOf({ action, kind, object, baseVersion }: PendingWrite): StoreAction {
+export function actionOf({ action, kind, object, baseVersion, createdAtMs = 0 }: PendingWrite): StoreAction {
   const presumed = baseVersion < 0
-  const meta = { createdAtMs: 0, updatedAtMs: 0, version: presumed ? 0 : baseVersion }
+  const meta = { createdAtMs, updatedAtMs: 0, version: presumed ? 0 : baseVersion }
   // A removal needs only kind, id and version; the other fields of a message are optional on the wire.
   const body = action === 'remove' ? ({ id: object.id, meta } as AnyObject) : withMeta(object, meta)
   return { kind: action, object: toStoreObject(kind, body), ...(presumed ? { presumed } : {}) }

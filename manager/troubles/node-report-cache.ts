@@ -1,4 +1,6 @@
+import { make } from '../../src/api/codec/codec.ts'
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
+import { OFFSET_MAX_MS } from '../../src/api/swarm/trouble/clock-trouble.ts'
 import { hasManyFailures } from '../../src/api/swarm/trouble/failing-requests.ts'
 import { failuresOf, RESPONSE_COUNTS_MAX, SHORTAGES_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -25,9 +27,11 @@ export class NodeReportCache {
 
   /**
    * Records the report of a heartbeat.
+   * @param nowMs the time by the node's clock
    * @returns the services with many failed requests on some node. All nodes report them, to give the overall rate.
    */
-  exchange(nodeId: string, report: NodeReport | undefined): readonly string[] {
+  exchange(nodeId: string, sent: NodeReport | undefined, nowMs?: number): readonly string[] {
+    const report = withOffset(sent, nowMs === undefined ? 0 : Math.round(nowMs - this.#clock.nowMs()))
     if (report === undefined) this.#reports.delete(nodeId)
     else {
       const responses = report.responses.slice(0, RESPONSE_COUNTS_MAX)
@@ -76,6 +80,12 @@ export class NodeReportCache {
     this.#watched = responses.map(({ service }) => service)
     return { responses, reports }
   }
+}
+
+/** A small offset is left out, so that a calm node has no report. */
+function withOffset(report: NodeReport | undefined, aheadMs: number): NodeReport | undefined {
+  if (Math.abs(aheadMs) <= OFFSET_MAX_MS) return report
+  return { ...(report ?? make('NodeReport', {})), clock: { jumpMs: report?.clock?.jumpMs ?? 0, aheadMs } }
 }
 
 function withBoundedShortages(report: NodeReport): NodeReport {

@@ -10,6 +10,7 @@ import type { StoreCommit, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
 import { CrashHistory, endedMs, isReportedCrash, lastEnded } from './crash-history.ts'
+import { clockFindings } from './clock-findings.ts'
 import { dataFindings } from './data-findings.ts'
 import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
 import { nodeFindings, restartNote, type ManagerReachability } from './node-findings.ts'
@@ -94,6 +95,7 @@ export class TroubleDetector {
     const summaries = this.#summariesOf(context.view)
     const found: readonly Finding[] = [
       ...nodeFindings(context, managers, reports),
+      ...clockFindings(context, reports),
       ...dataFindings(context, inventories, reports),
       ...updateFindings(context, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
       ...summaries.flatMap(summary => taskFindings(context, summary, this.#crashes.of(summary.service.id))),

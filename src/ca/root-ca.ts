@@ -34,7 +34,8 @@ export function createRootCa(options: { readonly nowMs: number; readonly random:
     issuerName: name,
     publicKey: Uint8Array.from(publicKey.export({ type: 'spki', format: 'der' })),
     issuerKey: privateKey,
-    notBeforeMs: options.nowMs - BACKDATE_MS,
+    // A node can replace its own certificate to suit a clock that is far behind, but not the root.
+    notBeforeMs: Math.max(0, options.nowMs - ROOT_VALIDITY_MS),
     notAfterMs: options.nowMs + ROOT_VALIDITY_MS,
     isAuthority: true,
     dnsNames: [],

@@ -28,6 +28,7 @@ import { MemoryReserve } from './memory-reserve.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import type { HostDeps } from './node-feature.ts'
+import { clockRecordIn, isSynchronized, WatchedClock } from './watched-clock.ts'
 
 /** Version of all formats below the data root (docs/reference/formats.md). */
 const DATA_FORMAT = 1
@@ -55,7 +56,13 @@ export async function openHost(
   const { live, logger, own } = given
   refuseUnfitSystem()
   const config = live.current
-  const [clock, random] = [new SystemClock(), new CryptoRandom()]
+  const random = new CryptoRandom()
+  const clock = new WatchedClock({
+    system: new SystemClock(),
+    record: clockRecordIn(config.dataRoot),
+    isSynchronized,
+    logger,
+  })
   // The engine restricts the permissions later, once it is sure that no other daemon uses the folder.
   mkdirSync(config.dataRoot, { recursive: true, mode: 0o711 })
   mkdirSync(config.execRoot, { recursive: true, mode: 0o711 })
@@ -86,6 +93,7 @@ export async function openHost(
   const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
   const work = own(new TaskGroup(logger))
   const disks = new DiskWatch({ folders: [config.dataRoot, config.execRoot], clock, logger })
+  work.run('watch the clock', signal => clock.watch(signal))
   work.run('watch the disks', signal => disks.run(signal))
   const memoryReserve = new MemoryReserve(kernel, () => live.current)
   work.run('reserve memory', signal => memoryReserve.run(clock, signal))

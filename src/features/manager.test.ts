@@ -136,7 +136,7 @@ test('once an object is stored, a node of 0.1.0 is neither promoted nor admitted
 
 test('two kinds cannot have one type', () => {
   assert.throws(
-    () => checkKinds([NOTE_FEATURE, { name: 'twin', kinds: [{ type: 'note' }] }]),
+    () => checkKinds([NOTE_FEATURE, { name: 'twin', kinds: NOTE_FEATURE.kinds ?? [] }]),
     /two stored kinds have the type note/,
   )
 })

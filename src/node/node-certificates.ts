@@ -21,8 +21,8 @@ import {
 } from '../platform/rpc/credentials-source.ts'
 
 const RENEWAL_RETRY_MS = 10_000
-/** Interval for checking the expiry, because setTimeout is limited to 2^31 ms, and the clock may be set. */
-const RENEWAL_CHECK_MAX_MS = 12 * 3_600_000
+/** Interval for checking the validity, because the clock may be set. */
+const RENEWAL_CHECK_MAX_MS = 60_000
 
 /** Backoff for requesting a certificate from a new root. */
 const FOLLOW_BACKOFF = { baseMs: 500, maxMs: 10_000 }
@@ -101,7 +101,7 @@ export class NodeCertificates implements AsyncDisposable {
   }
   /** Why this node has no valid certificate, and what to do; else empty. */
   get problem(): string {
-    return this.#isExpired() ? this.#problem : ''
+    return this.#isOutOfDate() ? this.#problem : ''
   }
 
   /** Writes the credentials, encrypted with the ring's current key. */
@@ -167,7 +167,7 @@ export class NodeCertificates implements AsyncDisposable {
       ...(this.#isExpired() ? [] : [{ address, dialer: createDialer(this.#credentials) }]),
       { address, dialer: anonymous },
     ])
-    const own = this.#isExpired() ? ownManager?.() : undefined
+    const own = this.#isOutOfDate() ? ownManager?.() : undefined
     if (own !== undefined) ways.push({ address: own.address, dialer: { dial: () => borrowed(own) } })
     let failure: unknown = new ShoalError('unavailable', 'no-manager', 'no manager is known')
     for (const { address, dialer } of ways) {
@@ -227,12 +227,22 @@ export class NodeCertificates implements AsyncDisposable {
     return this.#parts.clock.nowMs() > this.identity().notAfterMs
   }
 
+  /** A certificate from a time when a clock was ahead is as useless as an expired one. */
+  #isEarly(): boolean {
+    return this.#parts.clock.nowMs() < this.identity().notBeforeMs
+  }
+
+  #isOutOfDate(): boolean {
+    return this.#isExpired() || this.#isEarly()
+  }
+
   async #renewInTime(signal: AbortSignal): Promise<void> {
     const { clock, random, logger } = this.#parts
     for (;;) {
       const current = this.#credentials.current()
       const atMs = renewalAtMs(this.identity(), random)
-      while (clock.nowMs() < atMs) await clock.sleep(Math.min(atMs - clock.nowMs(), RENEWAL_CHECK_MAX_MS), signal)
+      while (clock.nowMs() < atMs && !this.#isEarly())
+        await clock.sleep(Math.min(atMs - clock.nowMs(), RENEWAL_CHECK_MAX_MS), signal)
       // A role change has replaced the certificate, which has another renewal time.
       if (this.#credentials.current().certPem !== current.certPem) continue
       try {
@@ -241,8 +251,11 @@ export class NodeCertificates implements AsyncDisposable {
       } catch (err) {
         signal.throwIfAborted()
         const validUntil = new Date(this.identity().notAfterMs).toISOString()
+        const fault = this.#isEarly()
+          ? `is not valid before ${new Date(this.identity().notBeforeMs).toISOString()}, so a clock is or was wrong`
+          : `expired at ${validUntil}`
         this.#problem =
-          `the certificate of this node expired at ${validUntil}, and no manager has given it a new one yet: ` +
+          `the certificate of this node ${fault}, and no manager has given it a new one yet: ` +
           `${messageOf(err)}. It is tried again every ${RENEWAL_RETRY_MS / 1000} s`
         logger.warn(this.problem || 'the certificate could not be renewed; trying again', { err, validUntil })
         await clock.sleep(RENEWAL_RETRY_MS, signal)

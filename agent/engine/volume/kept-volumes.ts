@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Clock } from '../../../src/base/clock.ts'
+import { expiryNowMs, jumpOf, type Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { EventLog } from '../event-log.ts'
 import type { VolumeFiles } from './volume-files.ts'
@@ -51,7 +51,7 @@ export class KeptVolumes {
 
   /** The names of the volumes among `records` that a prune must skip. They can only be removed by name. */
   async among(records: readonly VolumeRecord[]): Promise<ReadonlySet<string>> {
-    const nowMs = this.#options.clock.nowMs()
+    const nowMs = expiryNowMs(this.#options.clock)
     const named = records.filter(({ anonymous }) => !anonymous)
     const kept = new Set(
       named.filter(record => this.isMarked(record.name) || (expiryOf(record) ?? 0) > nowMs).map(({ name }) => name),
@@ -80,7 +80,9 @@ export class KeptVolumes {
     const first = `${aside.name.slice(0, BASE_LENGTH_MAX)}.${aside.suffix}`
     let name = first
     for (let count = 2; index.find(name) !== undefined; count++) name = `${first}-${count}`
-    const expires = aside.isForGood ? 'never' : new Date(clock.nowMs() + KEPT_MS).toISOString()
+    // By a clock that is behind, the week would be over as soon as it is corrected.
+    const nowMs = clock.nowMs() - Math.min(0, jumpOf(clock))
+    const expires = aside.isForGood ? 'never' : new Date(nowMs + KEPT_MS).toISOString()
     await create(name, { [EXPIRES_LABEL]: expires })
     files.rename(aside.data, join(root, name, '_data'))
     await files.syncFolder(join(root, name))

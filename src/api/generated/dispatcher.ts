@@ -60,6 +60,8 @@ export interface HeartbeatRequest {
   readonly answersProbes?: boolean
   /** those that have ended since the last heartbeat */
   readonly probes?: HostProbes
+  /** by the node's clock */
+  readonly nowMs?: number
   /** absent: nothing to report */
   readonly report?: NodeReport
 }

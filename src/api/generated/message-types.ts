@@ -630,6 +630,7 @@ import type {
   StackPlacement,
 } from './stacks.ts'
 import type {
+  ClockReport,
   ClusterCounts,
   DeletedData,
   DiskUsage,
@@ -792,6 +793,7 @@ export interface MessageTypes {
   readonly ClientReturnRequest: ClientReturnRequest
   readonly ClientSolveRequest: ClientSolveRequest
   readonly ClientSolveResponse: ClientSolveResponse
+  readonly ClockReport: ClockReport
   readonly Cluster: Cluster
   readonly ClusterCounts: ClusterCounts
   readonly ClusterMount: ClusterMount

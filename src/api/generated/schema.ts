@@ -5415,6 +5415,11 @@ export const SCHEMA = {
          "oneof": [
           "answersProbes"
          ]
+        },
+        "_nowMs": {
+         "oneof": [
+          "nowMs"
+         ]
         }
        },
        "fields": {
@@ -5463,6 +5468,13 @@ export const SCHEMA = {
         "probes": {
          "type": "HostProbes",
          "id": 9
+        },
+        "nowMs": {
+         "type": "int64",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "report": {
          "type": "NodeReport",
@@ -14319,7 +14331,8 @@ export const SCHEMA = {
         "credential-expiring": 38,
         "run-stuck": 39,
         "program-hidden": 40,
-        "memory-kills": 42
+        "memory-kills": 42,
+        "clock-wrong": 44
        }
       },
       "TroubleSeverity": {
@@ -14478,6 +14491,22 @@ export const SCHEMA = {
         "shortages": {
          "type": "Shortages",
          "id": 12
+        },
+        "clock": {
+         "type": "ClockReport",
+         "id": 16
+        }
+       }
+      },
+      "ClockReport": {
+       "fields": {
+        "jumpMs": {
+         "type": "int64",
+         "id": 1
+        },
+        "aheadMs": {
+         "type": "int64",
+         "id": 2
         }
        }
       },

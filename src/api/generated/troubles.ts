@@ -43,6 +43,7 @@ export type TroubleKind =
   | 'run-stuck'
   | 'program-hidden'
   | 'memory-kills'
+  | 'clock-wrong'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -118,6 +119,16 @@ export interface NodeReport {
   readonly hidden?: PortConflicts
   /** absent: its tasks have lacked neither memory nor CPU */
   readonly shortages?: Shortages
+  /** absent: its clock is steady, and agrees with the leader's */
+  readonly clock?: ClockReport
+}
+
+/**
+ * jump_ms: see Clock.jumpMs(). ahead_ms: of the leader's clock. The leader adds it, from the time in the heartbeat.
+ */
+export interface ClockReport {
+  readonly jumpMs: number
+  readonly aheadMs: number
 }
 
 /** limit: the task's own. host: the memory of the host, or of all its containers together. */

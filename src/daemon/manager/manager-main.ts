@@ -42,6 +42,8 @@ import { ManagerSecrets } from './manager-secrets.ts'
 import { SecretPlugins } from './secret-plugins.ts'
 import { UMASK } from '../umask.ts'
 import { WatchedCertificates } from './watched-certificates.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { clockRecordIn, isSynchronized, WatchedClock } from '../watched-clock.ts'
 
 const STDIN = 0
 const CONFIG_PATH = process.argv[2] ?? ''
@@ -52,7 +54,11 @@ const WARM_UP_AFTER_MS = 1000
 
 async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void> {
   const logger = PinoLogger.create(config.logLevel).with({ process: 'manager' })
-  const [clock, random] = [new SystemClock(), new CryptoRandom()]
+  const random = new CryptoRandom()
+  // Only the daemon writes the record.
+  const record = { read: () => clockRecordIn(dirname(dirname(config.stateFolder))).read() }
+  const clock = new WatchedClock({ system: new SystemClock(), record, isSynchronized, logger })
+  new TaskGroup(logger).run('watch the clock', signal => clock.watch(signal))
   const youngGeneration = new YoungGeneration(clock)
   const heap = new V8Heap()
   limitHeapGrowth(heap)

@@ -103,3 +103,14 @@ test('scheduled backups write nothing without a folder, or on a host without a m
   await world.pass(5_000)
   assert.deepEqual(readdirSync(world.root), ['passphrase'])
 })
+
+test('a backup from a clock that was ahead neither causes backups nor displaces any', async () => {
+  await using world = new World()
+  await world.pass(1_000)
+  writeFileSync(join(world.folder, 'swarm-c1-n1-20990101T000000Z.backup'), 'misdated')
+  const before = world.names()
+  for (let i = 0; i < 4; i++) await world.pass(1_000)
+  assert.deepEqual(world.names(), before)
+  for (let i = 0; i < 2; i++) await world.pass(HOUR_MS)
+  assert.equal(world.names().length, 4)
+})

@@ -2,7 +2,7 @@ import { createReadStream, readdirSync, readFileSync, rmSync, statSync } from 'n
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readState } from '../../api/swarm/state-summary.ts'
-import type { Clock } from '../../base/clock.ts'
+import { jumpOf, type Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RpcClient } from '../../base/rpc.ts'
@@ -103,10 +103,10 @@ export class ScheduledBackups implements AsyncDisposable {
     if (folder === '' || own === undefined) return
     await mkdir(folder, { recursive: true, mode: 0o700 })
     const prefix = `swarm-${own.clusterId}-${own.nodeId}-`
-    const newest = namesOf(folder, prefix).at(-1)
-    // After the clock was set back, the newest backup is in the future: run one more.
-    const ageMs = newest === undefined ? Infinity : clock.nowMs() - timeOf(newest)
-    if (ageMs >= 0 && ageMs < intervalMs) return
+    // After the clock was set back, backups are in the future. They neither delay the next one nor displace others.
+    const pastNames = (): readonly string[] => namesOf(folder, prefix).filter(name => timeOf(name) <= clock.nowMs())
+    const newest = pastNames().at(-1)
+    if (newest !== undefined && clock.nowMs() - timeOf(newest) < intervalMs) return
     const createdAtMs = clock.nowMs()
     const path = join(folder, `${prefix}${new Date(createdAtMs).toISOString().replace(/[-:]|\.\d+/g, '')}${SUFFIX}`)
     const passphrase = readFileSync(passphraseFile, 'utf8').replace(/\r?\n$/, '')
@@ -124,7 +124,7 @@ export class ScheduledBackups implements AsyncDisposable {
         },
       },
     )
-    const names = namesOf(folder, prefix)
+    const names = jumpOf(clock) > 0 ? [] : pastNames()
     for (const name of names.slice(0, Math.max(0, names.length - kept))) rmSync(join(folder, name))
     for (const name of readdirSync(folder))
       if (name.startsWith(prefix) && name.endsWith(UNFINISHED_SUFFIX)) rmSync(join(folder, name), { force: true })

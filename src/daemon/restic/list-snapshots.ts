@@ -1,4 +1,5 @@
 /** Lists a repository's snapshots. restic passes over what it cannot read, and still exits with 0. */
+import { withPlausibleTime } from './misdated-snapshots.ts'
 import { resticFailedError, resticWarnings, retriedOperation } from './restic-errors.ts'
 import type { Restic } from './restic.ts'
 
@@ -13,6 +14,8 @@ export interface ResticSnapshot {
   readonly time: string
   readonly hostname?: string
   readonly tags?: readonly string[]
+  /** Not from restic: the repository dates it later than this host's clock. See withPlausibleTime(). */
+  readonly isInFuture?: boolean
 }
 
 export interface SnapshotList {
@@ -39,7 +42,8 @@ export async function listSnapshots(
     try {
       const { stdout, stderr } = await restic.run(args, AbortSignal.any([signal, again.signal]), { onErrorLine })
       const warnings = resticWarnings(stderr, restic.settings)
-      if (warnings.length === 0 || isLast) return { snapshots: parseSnapshots(stdout.toString()), warnings }
+      if (warnings.length === 0 || isLast)
+        return { snapshots: parseSnapshots(stdout.toString(), restic.host.clock.nowMs()), warnings }
     } catch (error) {
       if (error !== again.signal.reason) throw error
     }
@@ -59,11 +63,13 @@ export function assertForgotten(ids: readonly string[], remaining: SnapshotList)
     throw resticFailedError(`snapshot ${kept.slice(0, 8)} is still there; check that the key may delete`)
 }
 
-function parseSnapshots(text: string): readonly ResticSnapshot[] {
+function parseSnapshots(text: string, nowMs: number): readonly ResticSnapshot[] {
   try {
     const snapshots = (JSON.parse(text) as readonly ResticSnapshot[] | null) ?? []
     if (snapshots.every(({ id, time }) => typeof id === 'string' && Number.isFinite(Date.parse(time))))
-      return snapshots.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time))
+      return snapshots
+        .map(each => withPlausibleTime(each, nowMs))
+        .sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
   } catch {
     // The error below covers every other output.
   }

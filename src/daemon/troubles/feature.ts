@@ -4,6 +4,9 @@ import type { ClusterCountsJson, TroubleJson, TroublesJson } from '../../api/eng
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { ClusterCounts, ListTroublesResponse, Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
 import type { StackScope } from '../../api/swarm/stack-scope.ts'
+import { clockJumpTrouble, isSuspectJump } from '../../api/swarm/trouble/clock-trouble.ts'
+import { newTrouble } from '../../api/swarm/trouble/new-trouble.ts'
+import { jumpOf } from '../../base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
@@ -48,7 +51,7 @@ async function read(deps: Deps, signal: AbortSignal): Promise<TroublesJson> {
   const { swarm } = deps
   if (swarm.ownManager === undefined) return hostTroubles(deps, disconnectionOf(deps))
   try {
-    return answerToJson(await askManager(deps, signal))
+    return withOwnClock(deps, answerToJson(await askManager(deps, signal)))
   } catch (error) {
     if (isDemoted(deps, error)) return { ...(await hostTroubles(deps, disconnectionOf(deps))), Role: 'worker' }
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error
@@ -74,7 +77,7 @@ function disconnectionOf({ swarm, agent }: Deps): HostState['disconnection'] {
 
 async function hostTroubles(deps: Deps, disconnection: HostState['disconnection']): Promise<TroublesJson> {
   const { swarm, engine, clock } = deps
-  const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
+  const node = ownSubject(deps)
   const ingressProblem = deps.agent()?.state.node?.description?.httpProblem
   const hidden = await engine.networks.hiddenPrograms?.().catch(() => undefined)
   const found = [
@@ -84,7 +87,19 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   const isManager =
     swarm.ownManager !== undefined || swarm.localState === 'locked' || swarm.unloaded?.role === 'manager'
   const Role = isManager ? 'manager' : swarm.localState === 'inactive' ? 'standalone' : 'worker'
-  return { Role, Troubles: found.map(troubleToJson), Omitted: 0 }
+  return withOwnClock(deps, { Role, Troubles: found.map(troubleToJson), Omitted: 0 })
+}
+
+/** A wrong clock cuts a node off, so the leader cannot name it. It comes first, as the cause of the other troubles. */
+function withOwnClock(deps: Deps, answer: TroublesJson): TroublesJson {
+  const jumpMs = jumpOf(deps.clock)
+  if (!isSuspectJump(jumpMs) || disconnectionOf(deps) === undefined) return answer
+  const own = troubleToJson(newTrouble(clockJumpTrouble(ownSubject(deps), jumpMs), deps.clock.nowMs()))
+  return { ...answer, Troubles: [own, ...answer.Troubles.filter(({ ID }) => ID !== own.ID)] }
+}
+
+function ownSubject({ swarm }: Deps): TroubleSubject {
+  return { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
 }
 
 function answerToJson({ list, counts, notes, pending }: ListTroublesResponse): TroublesJson {

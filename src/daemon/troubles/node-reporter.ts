@@ -2,7 +2,7 @@ import type { Networks } from '../../../agent/network/networks.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
 import type { NodeReport } from '../../api/generated/troubles.ts'
 import type { RequestStep } from '../../api/swarm/response-times.ts'
-import type { Clock } from '../../base/clock.ts'
+import { jumpOf, type Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import { ResponseWindow } from './response-window.ts'
@@ -42,7 +42,8 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       const { usage: disk, deleted } = deps.diskPressureManager
       const sites = deps.siteReport()
       const shortages = deps.shortages.report
-      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages) === undefined
+      const jumpMs = jumpOf(clock)
+      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages) === undefined && jumpMs === 0
       if (responses.length === 0 && backupFailure === '' && isCalm) return undefined
       return {
         responses,
@@ -52,6 +53,7 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
         ...(sites && { sites }),
         ...(hidden && { hidden }),
         ...(shortages && { shortages }),
+        ...(jumpMs !== 0 && { clock: { jumpMs, aheadMs: 0 } }),
       }
     },
     watch: services => window.watch(services),

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Clock } from '../../../../src/base/clock.ts'
+import { expiryNowMs, type Clock } from '../../../../src/base/clock.ts'
 import { Mutex } from '../../../../src/base/async/mutex.ts'
 import { makeDirectory, removeUnfinished } from '../../../disk/durable-file.ts'
 import type { KeptLimits } from './kept-limits.ts'
@@ -98,7 +98,7 @@ export class LogArchive {
   /** Deletes segments beyond the limits on age, size and number of files. */
   async trim(limits: KeptLimits): Promise<void> {
     await this.#changes.run(async () => {
-      const oldestMs = this.#clock.nowMs() - limits.ageMs - limits.segmentMs
+      const oldestMs = expiryNowMs(this.#clock) - limits.ageMs - limits.segmentMs
       for (const folder of this.#folders.values())
         while ((folder.segments[0]?.createdMs ?? Infinity) <= oldestMs) await this.#removeOldest(folder)
       await this.#trim(limits)

@@ -17,6 +17,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'node-cloned',
   'manager-unreachable',
   'single-manager',
+  'clock-wrong',
   'disk-full',
   'data-deleted',
   'patch-unfinished',

@@ -12,6 +12,7 @@ import type { Random } from '../../../base/random.ts'
 import { cancellationOf } from '../../../base/rpc.ts'
 import { expiringTokens, restoredCredentials } from './findings.ts'
 import { ACCESS_KINDS, changeAccess, readAccessState, removeInvitations, TOKEN, TRUST } from './records.ts'
+import { expiryNowMs } from '../../../base/clock.ts'
 
 const SIGNING_KEY_BYTES = 32
 /** Maximum number of updates buffered for a watcher. A slower watcher gets an error and reconnects. */
@@ -30,7 +31,7 @@ export const ACCESS: ManagerFeature = {
     unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => readAccessState(deps.store.view())),
     unaryRpc(ACCESS_RPC.change, MANAGER_WRITE, (request, context) =>
       deps.store.update(tx => {
-        changeAccess(tx, request, deps.clock.nowMs())
+        changeAccess(tx, request, expiryNowMs(deps.clock))
         return ensureOrRotateSigningKey(tx, deps.random, false)
       }, cancellationOf(context)),
     ),

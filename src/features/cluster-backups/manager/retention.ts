@@ -40,7 +40,7 @@ async function removeExpired(run: RunContext, repository: BackupRepository): Pro
   const answer = await repository.ask('expire', { entry, keep })
   if (answer.warnings.length > 0) throw backupError(`the list of backups is incomplete: ${answer.warnings.join('; ')}`)
   const own = answer.entries.filter(each => each.series === series)
-  const ids = expiredIds(run.view, own, answer.ids, run.nowMs)
+  const ids = expiredIds(run.view, own, answer.ids, run.expiryNowMs)
   if (ids.length > 0) await repository.ask('forget', { entry, ids })
   const used = new Set(answer.entries.flatMap(each => (ids.includes(each.id) ? [] : each.snapshots)))
   const unused = kept.filter(id => !used.has(id))

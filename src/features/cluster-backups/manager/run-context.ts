@@ -9,6 +9,7 @@ import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { createId } from '../../../base/ids.ts'
 import { openRuns, orderOf, RUN } from './records.ts'
 import type { BackupRepository, RepositoryLink } from './repository-link.ts'
+import { expiryNowMs } from '../../../base/clock.ts'
 
 const POLL_MS = 250
 const LINES_MAX = 800
@@ -53,6 +54,10 @@ export class RunContext {
 
   get nowMs(): number {
     return this.#deps.clock.nowMs()
+  }
+
+  get expiryNowMs(): number {
+    return expiryNowMs(this.#deps.clock)
   }
 
   get managerId(): string {

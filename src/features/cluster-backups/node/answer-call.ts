@@ -26,6 +26,7 @@ import {
   retryWhileLocked,
 } from '../../../daemon/restic/restic.ts'
 import { openStream, sealStream } from '../../../platform/backup/sealed-stream.ts'
+import { clockTags } from '../../../daemon/restic/misdated-snapshots.ts'
 import { BlobFolder } from '../../../platform/files/blob-folder.ts'
 import { shortId } from '../model.ts'
 import { entryTags, findExpired, forgetEntries, listEntries } from './snapshots.ts'
@@ -124,7 +125,8 @@ async function save({ deps, restic, call, entry, signal }: CallScope, folder: st
       join(folder, STATE_FILE),
       createBackup(deps.swarm.manager(), label, { passphrase: call.key, signal }),
     )
-  const tags = entryTags({ ...entry, failures: entry.failures + missingImages.length }).flatMap(tag => ['--tag', tag])
+  const failures = entry.failures + missingImages.length
+  const tags = [...entryTags({ ...entry, failures }), ...clockTags(deps.clock)].flatMap(tag => ['--tag', tag])
   // Linking changes the ctime of a blob, but never its content.
   const args = ['backup', '-q', '--json', '--ignore-inode', '--host', 'shoal', ...tags, ROOT]
   const volumes = new Map([[ROOT, folder]])

@@ -12,6 +12,7 @@ import {
   listSnapshots,
   type ResticSnapshot,
 } from '../../../daemon/restic/list-snapshots.ts'
+import { planRetention } from '../../../daemon/restic/misdated-snapshots.ts'
 import { resticWarnings } from '../../../daemon/restic/restic-errors.ts'
 import { Restic, retryWhileLocked } from '../../../daemon/restic/restic.ts'
 import { SNAPSHOT_POOL } from '../model.ts'
@@ -58,12 +59,16 @@ export async function findExpired(
   keep: string,
   signal: AbortSignal,
 ): Promise<Pick<RepositoryAnswer, 'ids' | 'warnings'>> {
+  const own = [MANIFEST_TAG, `series=${series}`, 'reason=scheduled']
+  const list = await listSnapshots(restic, own, signal)
+  const plan = planRetention(keepOptions(keep) ?? [], list.snapshots, restic.host.clock)
+  if (plan === undefined) return { ids: [], warnings: list.warnings }
   const dryRun = async (
     ...tags: string[]
   ): Promise<{ removed: readonly ResticSnapshot[]; warnings: readonly string[] }> => {
-    const filter = [MANIFEST_TAG, `series=${series}`, 'reason=scheduled', ...tags].join()
+    const filter = [...own, ...tags].join()
     const args = ['forget', '--dry-run', '--no-lock', '--json', '--group-by', '', '--tag', filter]
-    const { stdout, stderr } = await restic.run([...args, ...(keepOptions(keep) ?? [])], signal)
+    const { stdout, stderr } = await restic.run([...args, ...plan.rules], signal)
     const groups = JSON.parse(stdout.toString().trim() || 'null') as
       | readonly { readonly remove: readonly ResticSnapshot[] | null }[]
       | null
@@ -74,8 +79,8 @@ export async function findExpired(
   const [complete, all] = await Promise.all([dryRun(COMPLETE_TAG), dryRun()])
   const incomplete = all.removed.filter(({ tags }) => !tags?.includes(COMPLETE_TAG))
   return {
-    ids: [...complete.removed, ...incomplete].map(({ id }) => id),
-    warnings: [...new Set([...complete.warnings, ...all.warnings])],
+    ids: [...new Set([...[...complete.removed, ...incomplete].map(({ id }) => id), ...plan.misdated])],
+    warnings: [...new Set([...list.warnings, ...complete.warnings, ...all.warnings])],
   }
 }
 

@@ -19,6 +19,7 @@ import {
   type DueOrder,
 } from './certificate-plan.ts'
 import { orderCertificate, PROPAGATION_DELAY_MS, secretText, acmeSettingsFingerprint } from './order-certificate.ts'
+import { expiryNowMs } from '../../../base/clock.ts'
 
 const POLL_INTERVAL_MS = 1_000
 const IDLE_POLL_INTERVAL_MS = 5_000
@@ -170,7 +171,7 @@ export class CertificateManager implements AsyncDisposable {
   /** Removes obsolete certificates, and DNS-01 records that are no longer needed, so that the nodes close port 53. */
   async #cleanUp(signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#options
-    const nowMs = clock.nowMs()
+    const nowMs = expiryNowMs(clock)
     const directory = acmeDirectoryOf(store.view())
     const obsolete = (view: Pick<StoreView, 'list' | 'cluster'>): readonly Secret[] =>
       obsoleteCertificates(view, this.#routes, nowMs, directory)

@@ -11,6 +11,7 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeup } from '../../../base/async/wakeup.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { hostsOfPreview, livePreviews, PREVIEW_RECORD } from './records.ts'
+import { expiryNowMs } from '../../../base/clock.ts'
 
 /** Longest sleep between expiry checks, because timers ignore changes of the wall clock and host suspends. */
 const POLL_INTERVAL_MS = 60_000
@@ -74,7 +75,7 @@ export class PreviewReaper implements LeaderService {
   /** Removes expired previews, each in its own transaction, which bounds the Raft entry's size after a long outage. */
   async #reap(signal: AbortSignal): Promise<void> {
     const { store, clock, logger } = this.#deps
-    const nowMs = clock.nowMs()
+    const nowMs = expiryNowMs(clock)
     for (const { name: id, value } of livePreviews(store.view())) {
       if (value.expiresAtMs > nowMs) continue
       const obstacle = await this.#expire(id, nowMs, signal)
@@ -116,8 +117,9 @@ export class PreviewReaper implements LeaderService {
   #nextPollDelayMs(): number | undefined {
     const { store, clock } = this.#deps
     if (PREVIEW_RECORD.list(store.view()).length === 0) return undefined
+    const nowMs = expiryNowMs(clock)
     const waits = livePreviews(store.view()).map(({ name: id, value }) =>
-      this.#blocked.has(id) ? Math.max(RETRY_MS, value.expiresAtMs - clock.nowMs()) : value.expiresAtMs - clock.nowMs(),
+      this.#blocked.has(id) ? Math.max(RETRY_MS, value.expiresAtMs - nowMs) : value.expiresAtMs - nowMs,
     )
     return Math.max(0, Math.min(POLL_INTERVAL_MS, ...waits))
   }

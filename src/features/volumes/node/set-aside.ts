@@ -4,6 +4,7 @@ import { sentRecordPath } from '../../../../agent/engine/volume/sent-record.ts'
 import { VOLUME_NODE_RPC } from '../../../api/generated/methods.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { expiryNowMs } from '../../../base/clock.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { OwnerMark } from './owner-marks.ts'
 import type { TreeMetadata } from './tree-store.ts'
@@ -90,7 +91,7 @@ export function refuseDedicatedMount(host: VolumeHost, name: string): void {
 
 /** Deletes expired set-aside volumes, unless a container or the cluster needs them. */
 export async function removeExpired({ engine, clock }: VolumeHost): Promise<void> {
-  const expired = engine.volumeIndex.all().filter(record => (expiryOf(record) ?? Infinity) <= clock.nowMs())
+  const expired = engine.volumeIndex.all().filter(record => (expiryOf(record) ?? Infinity) <= expiryNowMs(clock))
   const kept = await engine.keptVolumes.among(expired)
   for (const { name } of expired) if (!kept.has(name)) await removeVolumeIfUnused({ engine }, name)
 }

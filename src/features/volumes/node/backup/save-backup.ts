@@ -17,6 +17,7 @@ import {
   tagsOf,
 } from './backup-tags.ts'
 import { assertComplete, assertForgotten, type ResticSnapshot } from '../../../../daemon/restic/list-snapshots.ts'
+import { clockTags, planRetention } from '../../../../daemon/restic/misdated-snapshots.ts'
 import { resticFailedError, resticWarnings } from '../../../../daemon/restic/restic-errors.ts'
 import {
   isOnSameDisk,
@@ -92,7 +93,7 @@ export async function saveBackup(
     const leftovers = leftoverSnapshots(list.snapshots).map(each => each.id)
     if (leftovers.length > 0 && (await forgetUnlessLocked(restic, leftovers, signal)))
       assertForgotten(leftovers, await findSnapshots(restic, [series], signal))
-    await applyRetention(restic, request, signal)
+    await applyRetention(restic, request, completeSnapshots(list.snapshots), signal)
     return { ...saved, id, warning: '' }
   } catch (error) {
     signal.throwIfAborted()
@@ -114,15 +115,16 @@ async function forgetUnlessLocked(restic: Restic, ids: readonly string[], signal
 async function applyRetention(
   restic: Restic,
   { labels, keep, kept = [] }: SaveBackupRequest,
+  snapshots: readonly ResticSnapshot[],
   signal: AbortSignal,
 ): Promise<void> {
-  const rules = keepOptions(keep) ?? []
+  const { rules = [], misdated = [] } = planRetention(keepOptions(keep) ?? [], snapshots, restic.host.clock) ?? {}
   if (rules.length === 0) return
   const series = `series=${labels.series}`
   const policy = ['--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
   const forget = (args: readonly string[]): Promise<unknown> =>
     retryWhileLocked(restic, () => restic.run(['forget', '-q', '--prune', ...args], signal), signal)
-  if (kept.length === 0) return void (await forget(policy))
+  if (kept.length === 0 && misdated.length === 0) return void (await forget(policy))
   const { stdout, stderr } = await restic.run(['forget', '--dry-run', '--no-lock', '--json', ...policy], signal)
   assertComplete({ warnings: resticWarnings(stderr, restic.settings) })
   const groups = JSON.parse(stdout.toString().trim() || 'null') as
@@ -130,6 +132,7 @@ async function applyRetention(
     | null
   const expired = (groups ?? [])
     .flatMap(({ remove }) => remove ?? [])
+    .concat(snapshots.filter(({ id }) => misdated.includes(id)))
     .filter(({ id, original = '' }) => !kept.some(each => id.startsWith(each) || original.startsWith(each)))
     .map(({ id }) => id)
   if (expired.length === 0) return
@@ -216,6 +219,7 @@ async function upload(
     ...['backup', '--json', '--host', labels.hostname],
     ...['--time', new Date(atMs).toISOString().slice(0, -1).replace('T', ' ')],
     ...['--tag', [...tagsOf({ ...labels, volumes: names, bytes, hasHoles }), INCOMPLETE_TAG].join(',')],
+    ...clockTags(restic.host.clock).flatMap(tag => ['--tag', tag]),
     ...(inPlace.size === 0 ? parent.otherwise : ['--tag', IN_PLACE_TAG, ...parent.inPlace]),
     ...['--', ...sources.keys(), ...(hasHoles ? [SPARSE_LIST_FILE_NAME] : [])],
   ]
