@@ -136,6 +136,7 @@ export type ErrorCode =
   | 'digest-unknown'
   | 'directory-gone'
   | 'disk-full'
+  | 'disk-missing'
   | 'dockerfile-too-large'
   | 'download-failed'
   | 'driver-option'

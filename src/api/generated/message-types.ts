@@ -636,6 +636,8 @@ import type {
   ListTroublesRequest,
   ListTroublesResponse,
   MemoryKill,
+  MissingDisk,
+  MissingDisks,
   NodeReport,
   ResponseCount,
   Shortages,
@@ -1008,6 +1010,8 @@ export interface MessageTypes {
   readonly MembersResponse: MembersResponse
   readonly MemoryKill: MemoryKill
   readonly Meta: Meta
+  readonly MissingDisk: MissingDisk
+  readonly MissingDisks: MissingDisks
   readonly Mount: Mount
   readonly MoveVolumeRequest: MoveVolumeRequest
   readonly MuteAlertsRequest: MuteAlertsRequest

@@ -14319,7 +14319,8 @@ export const SCHEMA = {
         "credential-expiring": 38,
         "run-stuck": 39,
         "program-hidden": 40,
-        "memory-kills": 42
+        "memory-kills": 42,
+        "disk-missing": 43
        }
       },
       "TroubleSeverity": {
@@ -14478,6 +14479,35 @@ export const SCHEMA = {
         "shortages": {
          "type": "Shortages",
          "id": 12
+        },
+        "missing": {
+         "type": "MissingDisks",
+         "id": 13
+        }
+       }
+      },
+      "MissingDisk": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "isInFstab": {
+         "type": "bool",
+         "id": 2
+        },
+        "record": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "MissingDisks": {
+       "fields": {
+        "disks": {
+         "rule": "repeated",
+         "type": "MissingDisk",
+         "id": 1
         }
        }
       },

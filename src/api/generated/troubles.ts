@@ -43,6 +43,7 @@ export type TroubleKind =
   | 'run-stuck'
   | 'program-hidden'
   | 'memory-kills'
+  | 'disk-missing'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -118,6 +119,19 @@ export interface NodeReport {
   readonly hidden?: PortConflicts
   /** absent: its tasks have lacked neither memory nor CPU */
   readonly shortages?: Shortages
+  /** absent: it waits for no disk */
+  readonly missing?: MissingDisks
+}
+
+/** record: the node's file that says that it has used the disk; empty: it has none. */
+export interface MissingDisk {
+  readonly mountPoint: string
+  readonly isInFstab: boolean
+  readonly record: string
+}
+
+export interface MissingDisks {
+  readonly disks: readonly MissingDisk[]
 }
 
 /** limit: the task's own. host: the memory of the host, or of all its containers together. */

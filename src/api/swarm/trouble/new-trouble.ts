@@ -18,6 +18,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'manager-unreachable',
   'single-manager',
   'disk-full',
+  'disk-missing',
   'data-deleted',
   'patch-unfinished',
   'replicas-missing',
