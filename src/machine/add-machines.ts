@@ -10,6 +10,7 @@ import { Logins, type SshHost } from './ssh/ssh-host.ts'
 import { describeTarget } from './ssh/ssh-target.ts'
 import { checkClock, correctClock } from './steps/clock.ts'
 import { awaitPrivateAddress, chooseAddresses, isInSubnet } from './steps/cluster-address.ts'
+import { leftDataRisk } from './steps/disks.ts'
 import { applySettings, installPackage, startDaemon, type DaemonSettings } from './steps/install.ts'
 import { findCluster, type TargetCluster } from './steps/find-cluster.ts'
 import { keptClusterRisk } from './steps/findings.ts'
@@ -25,7 +26,7 @@ import { readFacts } from './steps/host-facts.ts'
 import { settledMembership, type Role } from './steps/join.ts'
 import { Packages } from './steps/packages.ts'
 import { surveyHost } from './steps/survey.ts'
-import { Consent, surveyMachines } from './survey-machines.ts'
+import { Consent, surveyMachines, type Risk } from './survey-machines.ts'
 
 const NO_MANAGER = 'there is no cluster yet, so one of the hosts must be a manager: leave out --worker'
 
@@ -96,11 +97,11 @@ export async function addMachines(
   const { surveys, addressPools, risks, problems } = await surveyMachines(
     newcomers,
     { cluster, joiners },
-    options,
+    { ...options, dataRoot: chosenDataRoot(options) },
     deps,
   )
   throwIfProblems([...problems, ...(options.besideDocker === true ? [] : inspected.flatMap(dockerProblems))])
-  await consent.require(risks)
+  await consent.require([...risks, ...inspected.flatMap(each => dataRootRisks(each, options))])
   if (options.isCheck === true) return undefined
 
   options.onBegin?.()
@@ -142,6 +143,16 @@ export async function checkCluster(
       .filter(each => taken.includes(each))
       .map(each => `${each}: the cluster or one of its nodes has this name. Choose another, or remove a lost node`),
   )
+}
+
+function chosenDataRoot({ daemonSettings }: AddOptions): string | undefined {
+  const root = daemonSettings?.['data-root']
+  return typeof root === 'string' ? root : undefined
+}
+
+function dataRootRisks({ name, facts }: InspectedMachine, options: AddOptions): readonly Risk[] {
+  const text = leftDataRisk(facts.clusterData, chosenDataRoot(options))
+  return text === undefined ? [] : [{ name, text }]
 }
 
 async function examine(machine: NewMachine, options: AddOptions, deps: MachineDeps): Promise<InspectedMachine> {

@@ -3,6 +3,7 @@ import { DEFAULT_POOL, freeAddressPool } from '../base/address-pool.ts'
 import type { FormOptions, Joiner } from './form-cluster.ts'
 import { onAll, type MachineDeps } from './machine-deps.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
+import { diskFindings } from './steps/disks.ts'
 import { planEncryption, type Participant } from './steps/encryption.ts'
 import type { TargetCluster } from './steps/find-cluster.ts'
 import { networkFindings, packageFindings, portFindings, type Destination, type Finding } from './steps/findings.ts'
@@ -60,7 +61,7 @@ export interface SurveyResult {
 export async function surveyMachines(
   newcomers: readonly { readonly host: SshHost; readonly facts: HostFacts }[],
   { cluster, joiners }: { readonly cluster: TargetCluster | undefined; readonly joiners: readonly Joiner[] },
-  options: FormOptions,
+  options: FormOptions & { readonly dataRoot: string | undefined },
   deps: MachineDeps,
 ): Promise<SurveyResult> {
   const surveyed = await onAll(newcomers, async ({ host, facts }) => ({
@@ -77,7 +78,8 @@ export async function surveyMachines(
   const findings = surveyed.flatMap(({ name, survey, packages }) => {
     const isManager = joiners.some(joiner => joiner.host.hostname === name && roles.get(joiner) === 'manager')
     const ports = destination === undefined ? [] : portFindings(survey, destination, isManager)
-    return [...ports, ...networkFindings(survey, destination), ...packages].map(finding => ({ name, ...finding }))
+    const disks = diskFindings(survey.disks, options.dataRoot)
+    return [...ports, ...networkFindings(survey, destination), ...disks, ...packages].map(finding => ({ name, ...finding }))
   })
   if (cluster !== undefined && newcomers.length > 0) {
     const own = clusterFindings(cluster, participantsOf(joiners, cluster, surveys), destination?.addressPools, options)

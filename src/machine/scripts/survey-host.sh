@@ -15,3 +15,15 @@ if command -v ip >/dev/null; then
     { [ -x /usr/bin/wireguard-go ] && [ -e /dev/net/tun ]; } || echo lacks=wireguard
 fi
 cat /etc/resolv.conf /run/systemd/resolve/resolv.conf 2>/dev/null | awk '$1 == "nameserver" { print "near=" $2 "/32" }'
+sed -n 's/.*"data-root" *: *"\([^"]*\)".*/root=\1/p' /etc/shoal/daemon.json 2>/dev/null || true
+# Only local file systems, since a server may hang.
+types=ext2,ext3,ext4,xfs,btrfs,zfs,f2fs
+findmnt -rnb -t $types -O rw -o TARGET,AVAIL 2>/dev/null | while read -r point free; do
+  [ ! -d "$point" ] || echo "mounted=$point $free"
+done
+findmnt -rn --fstab -t $types,auto -o TARGET,OPTIONS 2>/dev/null | awk '$2 !~ /(^|,)noauto(,|$)/ { print "fstab=" $1 }'
+lsblk -rnbpd -o NAME,TYPE,RO,SIZE 2>/dev/null | while read -r device type is_read_only size; do
+  [ "$type $is_read_only" = 'disk 0' ] && [ -b "$device" ] || continue
+  # A pool of ZFS or Ceph, and a second device of btrfs, are in use without a mount point.
+  lsblk -rn -o MOUNTPOINT,FSTYPE "$device" | grep -qE '^[/[]|zfs_member|ceph|btrfs' || echo "unused=$device $size"
+done

@@ -8,6 +8,7 @@ import { TEXT as SURVEY_HOST } from '../scripts/survey-host.sh.js'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { withArguments } from '../ssh/with-arguments.ts'
 import { isPrivate } from './cluster-address.ts'
+import { parseDisks, type HostDisks } from './disks.ts'
 import { valuesIn, type HostFacts } from './host-facts.ts'
 import { findOutsideAddress } from './nat.ts'
 
@@ -35,6 +36,7 @@ export interface Survey {
   readonly lacksIpv4: boolean
   readonly lacksWireGuard: boolean
   readonly isInDockerSwarm: boolean
+  readonly disks: HostDisks
   /** The address that NAT translates to the host's own. */
   readonly outsideAddress?: string | undefined
 }
@@ -86,6 +88,7 @@ export function parseSurvey(output: string): Survey {
     lacksIpv4: specific.length === routes.length && all('route6').length > 0,
     lacksWireGuard: all('lacks').includes('wireguard'),
     isInDockerSwarm: all('swarm').length > 0,
+    disks: parseDisks(all),
   }
 }
 
