@@ -11,13 +11,14 @@ import { staleBindWarnings } from './container/stale-binds.ts'
 import { CgroupUsages, type ContainerUsage } from './container/cgroup-usage.ts'
 import type { MemoryKills } from './container/run/memory-kills.ts'
 import { commitContainer } from './container/commit-container.ts'
-import type { ApiSocket, SocketOwner } from './container/create/bind-sources.ts'
+import { needsDisk, type ApiSocket, type SocketOwner } from './container/create/bind-sources.ts'
 import type { DefaultLog } from './container/create/container-creator.ts'
 import type { ContainerDefaults } from './container/create/container-defaults.ts'
 import { imagesOf, isUp } from './container/record/container-record.ts'
 import { ContainerTable } from './container/record/container-table.ts'
 import { endContainers, type EndContainersOptions } from './container/run/end-containers.ts'
 import { restoreContainers } from './container/run/restore.ts'
+import type { Disks } from './disks/disks.ts'
 import { driversWith, type Drivers } from './drivers.ts'
 import type { Containers, Engine, Images } from './engine.ts'
 import { EventLog } from './event-log.ts'
@@ -136,6 +137,8 @@ export interface LocalEngine extends Engine {
   /** Counters of the running containers. */
   readonly usages: () => readonly ContainerUsage[]
   readonly memoryKills: Pick<MemoryKills, 'run' | 'subscribe'>
+  /** The disks of volumes and host paths. */
+  readonly disks: Disks
   readonly volumeIndex: VolumeIndex
   readonly keptVolumes: KeptVolumes
   readonly volumeArchives: VolumeArchives
@@ -200,6 +203,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       )
     },
     memoryKills: parts.memoryKills,
+    disks: parts.disks,
     volumeIndex: volumes.index,
     keptVolumes: volumes.kept,
     volumeArchives: new VolumeArchives({ volumes, trees: parts.trees, kernel: options.kernel }),
@@ -331,6 +335,7 @@ function lifetimeOf(
         turns: new StartLimiter(clock),
         execRoot: options.execRoot,
       })
+      await recordDisksInUse(parts)
       await builder.restore()
       await parts.stepLimits.restore()
       // A container with an unreadable record may need any layer.
@@ -361,6 +366,12 @@ function lifetimeOf(
       await mapped?.[Symbol.asyncDispose]()
     },
   }
+}
+
+/** Records the disks of containers that were started by a version that recorded none. */
+async function recordDisksInUse({ table, disks }: Parts): Promise<void> {
+  const mounts = table.all().flatMap(({ record, state }) => (isUp(state) ? record.mounts : []))
+  for (const source of new Set(mounts.filter(needsDisk).map(({ Source }) => Source))) await disks.findMissing(source)
 }
 
 /** Users of an image: containers, and builds whose stages need it. */

@@ -1,11 +1,13 @@
 import { chmod } from 'node:fs/promises'
 import { join } from 'node:path'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import { rootOf } from '../kernel/id-mapping.ts'
 import { BindSources } from './container/create/bind-sources.ts'
 import { DockerFiles } from './container/docker-files.ts'
 import { isActive, imagesOf } from './container/record/container-record.ts'
 import { ContainerTable } from './container/record/container-table.ts'
+import { Disks } from './disks/disks.ts'
 import { EventLog } from './event-log.ts'
 import { closeFolder } from './files/close-folder.ts'
 import { FileTrees } from './files/file-trees.ts'
@@ -39,7 +41,7 @@ type Basics = Awaited<ReturnType<typeof openBasics>>
 export async function openStores(options: LocalEngineOptions) {
   const { kernel, clock, random, logger, dataRoot } = options
   const basics = await openBasics(options)
-  const { trees } = basics
+  const { trees, disks } = basics
   const images = new ImageStore(
     join(dataRoot, 'images'),
     {
@@ -61,12 +63,21 @@ export async function openStores(options: LocalEngineOptions) {
     lookup: options.names ?? new NameLookup(),
     clock,
   })
-  const binds = new BindSources({ ...options, mounts: kernel.mounts })
-  const { plugins, volumes } = createVolumes(options, { ...basics, table, registries, downloads, binds })
+  const binds = new BindSources({ ...options, mounts: kernel.mounts, disks })
+  let mapped: MappedFolders | undefined = undefined
+  const onVolumesOpened = async (): Promise<void> => mapped?.remount('volumes')
+  const { plugins, volumes } = createVolumes(options, {
+    ...basics,
+    table,
+    registries,
+    downloads,
+    binds,
+    onVolumesOpened,
+  })
   const dockerFiles = new DockerFiles({ ...options, binds })
   const subpaths = new SubpathMounts(join(options.execRoot, 'subpaths'), kernel.mounts)
   await Promise.all([images.open(), downloads.open(), table.open(), volumes.open(), subpaths.open()])
-  const mapped = await openMappedFolders(options)
+  mapped = await openMappedFolders(options)
   return {
     ...basics,
     images,
@@ -86,6 +97,7 @@ export async function openStores(options: LocalEngineOptions) {
 async function openBasics(options: LocalEngineOptions) {
   const { kernel, clock, logger } = options
   const architecture = options.architecture ?? (process.arch === 'x64' ? 'amd64' : process.arch)
+  const disks = new Disks({ mounts: kernel.mounts, recordOf: point => diskRecordOf(point, options), clock, logger })
   await restrictRootAccess(options)
   const runtimes = await chooseRuntimes(kernel, options.runtimes)
   await checkMonitor(kernel, options.monitorPath)
@@ -101,7 +113,14 @@ async function openBasics(options: LocalEngineOptions) {
   const appArmor = new AppArmor(kernel, logger)
   tasks.run('load the AppArmor profile', () => appArmor.load())
   const trees = new FileTrees(kernel.mounts, new TreePrograms(options.monitorPath, kernel.processes))
-  return { architecture, runtimes, launcher, events, tasks, appArmor, trees }
+  return { architecture, disks, runtimes, launcher, events, tasks, appArmor, trees }
+}
+
+/** Mounts in the engine's own folders, such as those of plugins, come and go, and are not recorded. */
+function diskRecordOf(point: string, { dataRoot, execRoot }: LocalEngineOptions): string | undefined {
+  const isIn = (folder: string): boolean => `${point}/`.startsWith(join(folder, '/'))
+  const isOwn = (isIn(dataRoot) && !isIn(join(dataRoot, 'volumes'))) || isIn(execRoot)
+  return isOwn ? undefined : join(dataRoot, 'disks', sha256Hex(point).slice(0, 12))
 }
 
 /** Creates plugins and volumes together, because plugins provide volumes, and volumes keep plugins in use. */
@@ -112,6 +131,7 @@ function createVolumes(
     readonly registries: Registries
     readonly downloads: LayerDownloads
     readonly binds: BindSources
+    readonly onVolumesOpened: () => Promise<void>
   },
 ): { readonly plugins: LocalPlugins; readonly volumes: LocalVolumes } {
   const { kernel, clock, random, logger, dataRoot } = options
@@ -141,6 +161,8 @@ function createVolumes(
     root: join(dataRoot, 'volumes'),
     logger,
     mounts: kernel.mounts,
+    disks: parts.disks,
+    onOpened: parts.onVolumesOpened,
     events,
     clock,
     random,
@@ -177,7 +199,8 @@ async function restrictRootAccess({ dataRoot, execRoot, idMapping }: LocalEngine
   // closeFolder() makes a folder private to our user. The group, if given, may still traverse it.
   await closeFolder(dataRoot, idMapping === undefined ? undefined : rootOf(idMapping).gid)
   await closeFolder(execRoot)
-  for (const folder of CONTAINER_VISIBLE_FOLDERS) await closeFolder(join(dataRoot, folder))
+  // VolumeRecords closes its own folder, which may be on a missing disk.
+  for (const folder of CONTAINER_VISIBLE_FOLDERS) if (folder !== 'volumes') await closeFolder(join(dataRoot, folder))
   // Let everyone traverse `snapshots`, not just the remapped root's group: that group has no valid id in the ID-mapped
   // mount of this folder.
   if (idMapping !== undefined) await chmod(join(dataRoot, 'snapshots'), 0o711)

@@ -89,8 +89,8 @@ export function isRetryable(error: unknown): boolean {
   return (error as Partial<ShoalError> | undefined)?.code === 'dependency-missing' || isLocalWait(error)
 }
 
-/** Only the node knows why a task waits for its sticky volumes or its owner, so the reason goes into its status. */
+/** Only the node knows why a task waits for its volumes, a disk or its owner, so the reason goes into its status. */
 export function isLocalWait(error: unknown): boolean {
   const code = (error as Partial<ShoalError> | undefined)?.code
-  return code === 'volume-not-ready' || code === 'owner-not-ready'
+  return code === 'volume-not-ready' || code === 'disk-missing' || code === 'owner-not-ready'
 }

@@ -11,6 +11,7 @@ import type {
   KernelCgroups,
   KernelHost,
   KernelMounts,
+  MountEntry,
   KernelProcesses,
   MemoryFile,
   OverlayMount,
@@ -89,6 +90,9 @@ export class FakeMounts implements KernelMounts {
   propagation(path: string): { readonly mountPoint: string; readonly isShared: boolean; readonly isSlave: boolean } {
     const mountPoint = [...this.shared].find(point => path === point || path.startsWith(`${point}/`)) ?? '/'
     return { mountPoint, isShared: this.shared.has(mountPoint), isSlave: false }
+  }
+  all(): readonly MountEntry[] {
+    return [...this.table.keys()].map(point => ({ point, type: 'ext4', hasServer: false }))
   }
   under(prefix: string): readonly string[] {
     return [...this.table.keys()]

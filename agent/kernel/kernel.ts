@@ -19,6 +19,14 @@ export interface OverlayMount {
   readonly isVolatile?: boolean
 }
 
+export interface MountEntry {
+  readonly point: string
+  /** Of the file system, such as ext4. */
+  readonly type: string
+  /** Its calls wait for a server, as with NFS, SMB and FUSE. */
+  readonly hasServer: boolean
+}
+
 export interface KernelMounts {
   /** @throws `mount-failed` with the errno's name in the message */
   overlay(mount: OverlayMount): void
@@ -52,6 +60,8 @@ export interface KernelMounts {
   propagation(path: string): MountPropagation | undefined
   /** Active flags among ro, nosuid, nodev and noexec of the mount that holds `path`; empty if it does not exist. */
   restrictions(path: string): readonly MountRestriction[]
+  /** All mounts, in the order in which they were made. */
+  all(): readonly MountEntry[]
   /** Mount points at or below `prefix`, deepest first. */
   under(prefix: string): readonly string[]
   /**

@@ -15,3 +15,8 @@ export function withoutPasswords(options: string): string {
     .replace(new RegExp(`(^|,)(${PASSWORD})(?:[^,]|,,)*(?:,[^,=]+(?=,|$))*`, 'g'), '$1$2********')
     .replace(/(^|,)(user(?:name)?=[^,%]*%)[^,]*/g, '$1$2********')
 }
+
+/** The kernel's tables of mounts, and /etc/fstab, write space, tab, newline and backslash as octal. */
+export function unescapeMountPath(text: string): string {
+  return text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))
+}

@@ -1,7 +1,8 @@
 /** Detects data that the cluster has lost, or is about to delete. */
 import type { Volume, VolumeFailover } from '../../src/api/generated/objects.ts'
 import type { NodeReport } from '../../src/api/generated/troubles.ts'
-import { counted, safeError, someNames } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { namesMissingDisk } from '../../src/api/engine/missing-disk.ts'
+import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { epochName } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
@@ -145,6 +146,10 @@ function lostVolumeFindings({ view }: DetectionContext, volume: Volume): readonl
       graceMs: 15 * SECOND_MS,
       tellAfterMs: 30 * SECOND_MS,
       isCritical: true,
+      ...(namesMissingDisk(why) && {
+        causedBy: [troubleId('disk-missing', volume.nodeId)],
+        effect: 'Volumes that wait',
+      }),
       title: `The data of volume ${subject.name} is missing`,
       // Name the services here: the alert may be sent before they have troubles of their own.
       cause: `Used by ${someNames(volume.users.map(({ service }) => service))}: ${safeError(why)}`,

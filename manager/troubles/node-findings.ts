@@ -6,7 +6,12 @@ import { PATCH_TIMEOUT_MS, readPatchMark } from '../../src/api/swarm/labels/node
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { AWAITING_RESTART, isGoingDown, NOT_RESTARTED } from '../../src/api/swarm/status-messages.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
+import {
+  diskTrouble,
+  hiddenProgramTrouble,
+  ingressTrouble,
+  missingDiskTrouble,
+} from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { isRestarting } from '../store/node-status.ts'
@@ -47,6 +52,7 @@ export function nodeFindings(
     ...nodes.flatMap(patchFindings),
     ...singleManagerFindings(context, managers),
     ...up.flatMap(node => diskFindings(node, reports.get(node.id)?.disk)),
+    ...up.flatMap(node => missingDiskFindings(node, reports.get(node.id))),
     ...ingressFindings(context, up),
     ...hiddenProgramFindings(up, reports),
     ...up.flatMap(node => clusterBackupFindings(node, reports.get(node.id)?.backupFailure || undefined)),
@@ -255,6 +261,11 @@ function diskFindings(node: Node, usage: DiskUsage | undefined): readonly Findin
   return state === undefined
     ? []
     : [{ ...diskTrouble(nodeSubject(node), { ...state, usage }), graceMs: 20 * SECOND_MS }]
+}
+
+function missingDiskFindings(node: Node, report: NodeReport | undefined): readonly Finding[] {
+  const disks = report?.missing?.disks ?? []
+  return disks.length === 0 ? [] : [{ ...missingDiskTrouble(nodeSubject(node), disks), holdMs: 0 }]
 }
 
 function ingressFindings({ view }: DetectionContext, nodes: readonly Node[]): readonly Finding[] {

@@ -1,4 +1,5 @@
 /** The catch-all for services: fewer replicas serve than are wanted, whatever the cause. */
+import { namesMissingDisk } from '../../src/api/engine/missing-disk.ts'
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
@@ -66,6 +67,9 @@ export function replicaFindings(
         troubleId('update-paused', service.id),
         ...serviceOutageIds(service.id).filter(other => other !== id),
         ...ended.flatMap(({ nodeId }) => nodeOutageIds(nodeId)),
+        ...starting.flatMap(({ nodeId, status }) =>
+          namesMissingDisk(status?.err ?? '') ? troubleId('disk-missing', nodeId) : [],
+        ),
       ],
       taskId: (last ?? oldest)?.id,
       title: `Service ${subject.name} is ${serving === 0 ? 'down' : 'degraded'}`,

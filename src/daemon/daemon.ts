@@ -12,10 +12,12 @@ import { DockerSocketLink } from './docker-socket.ts'
 import { openHost, type Host } from './host.ts'
 import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
+import { mountLateDisks } from './mount-late-disks.ts'
 import type { Dashboard } from './node-feature.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 const REPAIR_EVERY_MS = 10_000
+const DISKS_EVERY_MS = 5_000
 
 /** All components of a host except its manager and containers. Started in order, disposed in reverse. */
 export class Daemon implements AsyncDisposable {
@@ -85,6 +87,7 @@ export class Daemon implements AsyncDisposable {
     work.run('watch for kills for memory', signal => engine.memoryKills.run(signal))
     work.run('sample the load', signal => host.sampler.run(signal))
     work.run('repair the network settings', signal => repairHost(host, signal))
+    work.run('watch for disks', signal => watchForDisks(host, signal))
     await member.diskPressureManager.resume()
     await swarm.restore()
     for (const feature of NODE_FEATURES)
@@ -105,6 +108,14 @@ async function repairHost({ engine, clock, logger }: Host, signal: AbortSignal):
     await engine.networks
       .repairHost?.()
       .catch((err: unknown) => logger.warn('failed to repair network settings', { err }))
+  }
+}
+
+async function watchForDisks({ engine, clock, logger }: Host, signal: AbortSignal): Promise<void> {
+  for (; ; await clock.sleep(DISKS_EVERY_MS, signal)) {
+    await engine.disks.recheck()
+    await engine.volumeIndex.refresh().catch((err: unknown) => logger.warn('cannot read the volumes again', { err }))
+    await mountLateDisks(engine.disks.awaited)
   }
 }
 

@@ -147,7 +147,7 @@ function readTls({ verify, caFile, certFile, keyFile }: TlsConfig): TlsFiles {
 }
 
 /** Group name or number. */
-function groupId(name: string): number | undefined {
+export function groupId(name: string): number | undefined {
   if (/^\d+$/.test(name)) return Number(name)
   const line = readFileSync('/etc/group', 'utf8')
     .split('\n')

@@ -11,6 +11,7 @@ import { nameSourceLines } from '../platform/log/source-lines.ts'
 import { BufferCollector, V8Heap } from '../platform/processes/buffer-collector.ts'
 import { daemonConfig } from './config/daemon-config.ts'
 import { Daemon } from './daemon.ts'
+import { awaitDataDisk } from './data-disk.ts'
 import { confirmDown } from './down-guard.ts'
 import { down } from './down.ts'
 import { stopLeftovers } from './stop-leftovers.ts'
@@ -56,6 +57,9 @@ async function main(): Promise<void> {
     return await stopLeftovers(live, logger)
   }
   const pidFile = await claimPidFile(config.pidFile, new SystemClock())
+  // Without a listener, a reload would end the daemon while it waits.
+  process.on('SIGHUP', () => live.reload())
+  await awaitDataDisk(config, supervisor, { clock: new SystemClock(), logger })
   clearFullShutdownRequest(config.execRoot)
   const daemon = await Daemon.start(live, logger).catch((error: unknown) => {
     pidFile.release()
@@ -89,7 +93,7 @@ async function main(): Promise<void> {
       )
     })
   }
-  process.on('SIGHUP', () => {
+  process.removeAllListeners('SIGHUP').on('SIGHUP', () => {
     supervisor.reloading(Number(process.hrtime.bigint() / 1_000_000n))
     live.reload()
     supervisor.ready()

@@ -68,6 +68,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     ...parts,
     shortages,
     networks: parts.engine.networks,
+    missingDisks: () => parts.engine.disks.awaited,
     requests: parts.ingress.requests,
     siteReport: () => ingress.siteReport(),
     probeAddresses: (survey, signal) => ingress.probeAddresses(survey, signal),

@@ -6,6 +6,7 @@ import type { Logger } from '../base/logger.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { createEngine, MONITOR_PATH } from './create-engine.ts'
+import { findMissingDataDisk } from './data-disk.ts'
 import { claimDataRoot } from './host.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { NODE_HOOKS } from '../features/node.ts'
@@ -18,6 +19,8 @@ import { reportShutdown } from '../node/report-shutdown.ts'
  */
 export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<void> {
   const [clock, random, kernel] = [new SystemClock(), new CryptoRandom(), createLinuxKernel()]
+  // Nothing has started without the disk, and opening the engine would write below its mount point.
+  if ((await findMissingDataDisk(live.current, { clock, logger })) !== undefined) return
   await using _claim = await claimDataRoot(live.current.dataRoot, live.current.execRoot)
   const reported = reportShutdown(live.current.dataRoot).catch((err: unknown) =>
     logger.debug('no manager was told of the shutdown', { err }),

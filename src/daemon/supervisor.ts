@@ -19,6 +19,10 @@ export class Supervisor {
   ready(): void {
     this.#notify('READY=1\nSTATUS=serving the Engine API')
   }
+  /** Counts as ready, since a start that does not end would hold up the boot, `systemctl start` and apt. */
+  waiting(why: string): void {
+    this.#notify(`READY=1\nSTATUS=${why}`)
+  }
   /** @param monotonicMs CLOCK_MONOTONIC, which systemd compares */
   reloading(monotonicMs: number): void {
     this.#notify(`RELOADING=1\nMONOTONIC_USEC=${Math.floor(monotonicMs * 1000)}`)

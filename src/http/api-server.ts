@@ -1,3 +1,4 @@
+import type { TroublesJson } from '../api/engine/trouble-json.ts'
 import type { Clock } from '../base/clock.ts'
 import { createTurnQueue } from '../base/async/event-loop-turns.ts'
 import type { Logger } from '../base/logger.ts'
@@ -42,7 +43,8 @@ import { taskRoutes } from './routes/tasks.ts'
 import { volumeRoutes } from './routes/volumes.ts'
 import { API_VERSION_MAX, formatApiVersion } from './server/api-version.ts'
 import { HttpServer } from './server/http-server.ts'
-import type { Route } from './server/route.ts'
+import { json } from './server/reply.ts'
+import { route, type Route } from './server/route.ts'
 import { Router } from './server/router.ts'
 import { ReplySender } from './server/send-reply.ts'
 import { WebSocketUpgrader } from './server/websocket.ts'
@@ -91,6 +93,31 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
       Server: `Shoal/${version} (linux)`,
       ...(corsOrigins === '' ? {} : { 'Access-Control-Allow-Origin': corsOrigins, ...CORS_HEADERS }),
     },
+  })
+}
+
+export interface WaitingServerParts extends Pick<ApiServerParts, 'logger' | 'clock' | 'version'> {
+  readonly troubles: () => TroublesJson
+  /** The answer to all other requests. */
+  readonly refusal: () => Error
+}
+
+/** The API of a daemon that cannot start yet, and only says why. It checks no roles, so it is for Unix sockets. */
+export function createWaitingServer({ troubles, refusal, logger, clock, version }: WaitingServerParts): HttpServer {
+  const refuse = (): never => {
+    throw refusal()
+  }
+  return new HttpServer({
+    router: new Router([
+      route('GET', '/_ping', () => ({ kind: 'text', status: 200, body: 'OK' })),
+      route('HEAD', '/_ping', () => ({ kind: 'text', status: 200, body: '' })),
+      route('GET', '/shoal/troubles', () => json(troubles())),
+      ...(['GET', 'HEAD', 'POST', 'PUT', 'DELETE'] as const).map(method => route(method, '/{path...}', refuse)),
+    ]),
+    sender: new ReplySender(clock, new WebSocketUpgrader()),
+    logger,
+    clock,
+    headers: { 'Api-Version': formatApiVersion(API_VERSION_MAX), Ostype: 'linux', Server: `Shoal/${version} (linux)` },
   })
 }
 

@@ -35,12 +35,20 @@ cp -rL --parents /usr/share/zoneinfo/{UTC,GMT} /usr/share/postgresql/15/tsearch_
 echo 'postgres:x:999:999::/tmp:/bin/sh' >>"$root/etc/passwd"; echo 'postgres:x:999:' >>"$root/etc/group"
 cat >"$root/entrypoint"; chmod +x "$root/entrypoint"; tar -C "$root" -cf "$1" .`
 
-/** Gives the hosts the image `postgres`. Its data is in /data. It notes $NODE in /witness/writers while it runs. */
-export async function importPostgres(lab: Lab, hosts: readonly number[]): Promise<void> {
+export const POSTGRES_CHANGES = ['CMD ["/entrypoint"]', 'STOPSIGNAL SIGINT', `ENV PATH=/bin:${BIN}`]
+
+/** @returns the archive of the image's files, to be imported with POSTGRES_CHANGES */
+export async function makePostgres(lab: Lab): Promise<string> {
   const tar = join(lab.folder, 'postgres.tar')
   const made = await run('bash', ['-c', MAKE_IMAGE, '-', tar], { input: ENTRYPOINT })
   assert.equal(made.status, 0, made.stderr)
-  const changes = ['CMD ["/entrypoint"]', 'STOPSIGNAL SIGINT', `ENV PATH=/bin:${BIN}`].flatMap(each => ['-c', each])
+  return tar
+}
+
+/** Gives the hosts the image `postgres`. Its data is in /data. It notes $NODE in /witness/writers while it runs. */
+export async function importPostgres(lab: Lab, hosts: readonly number[]): Promise<void> {
+  const tar = await makePostgres(lab)
+  const changes = POSTGRES_CHANGES.flatMap(each => ['-c', each])
   await Promise.all(hosts.map(async host => lab.ok(host, 'import', ...changes, tar, 'postgres:latest')))
 }
 

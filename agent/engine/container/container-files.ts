@@ -208,7 +208,7 @@ export class ContainerFiles {
         const source =
           mount.Type === 'volume' && mount.Name !== undefined
             ? await this.#volume(mount.Name, mount.subpath, undo)
-            : await this.#options.binds.reachable(mount.Source)
+            : await this.#options.binds.reachable(mount)
         // The engine's own folders store the container's unmapped owners; other folders store the host's.
         mounts.push({
           destination: mount.Destination,

@@ -63,6 +63,13 @@ export class MappedFolders implements AsyncDisposable {
     return isSame(path, viewed) ? viewed : path
   }
 
+  /** Mounts the view of a folder again, after a disk was mounted there. */
+  async remount(folder: string): Promise<void> {
+    const { root, dataRoot, mounts } = this.#options
+    await mounts.unmount(join(root, folder))
+    await mounts.bindMapped(join(dataRoot, folder), join(root, folder), this.ids)
+  }
+
   /** Detaches the mounts; running containers keep theirs. */
   async [Symbol.asyncDispose](): Promise<void> {
     await closeMappedFolders(this.#options.root, this.#options.mounts)

@@ -5,6 +5,7 @@ import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
+import { diskMissingError } from '../disks/disks.ts'
 import type { Volumes } from '../engine.ts'
 import type { EventLog } from '../event-log.ts'
 import { booleanFilter, checkFilters, matchesPruneLabels } from '../filters.ts'
@@ -13,18 +14,18 @@ import type { FileTrees } from '../files/file-trees.ts'
 import { copyUp, fillAtOnce, fillSubpath, wantsCopyUp } from './copy-up.ts'
 import { KeptVolumes } from './kept-volumes.ts'
 import { LocalDriver, type LocalDriverOptions } from './local-driver.ts'
-import { isMountedVolume } from './local-options.ts'
+import { isBindVolume, isMountedVolume } from './local-options.ts'
 import type { DriverVolume, VolumeDriver } from './volume-driver.ts'
 import { HOST_FILES, isEmpty } from './volume-files.ts'
 import { volumeFilter } from './volume-filters.ts'
 import { checkVolumeName } from './volume-name.ts'
-import { VolumeRecords, type VolumeIndex, type VolumeRecord } from './volume-records.ts'
+import { VolumeRecords, type VolumeIndex, type VolumeRecord, type VolumeRecordsOptions } from './volume-records.ts'
 import { requireAnswer } from './require-answer.ts'
 import { hasFolderOwner } from './sent-record.ts'
 import { VolumePlugins, type ManagedPlugins, type PluginFolders } from './volume-plugins.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
 
-export interface LocalVolumesOptions extends LocalDriverOptions {
+export interface LocalVolumesOptions extends LocalDriverOptions, Pick<VolumeRecordsOptions, 'disks' | 'onOpened'> {
   readonly logger: Logger
   readonly trees: FileTrees
   readonly events: EventLog
@@ -89,7 +90,7 @@ export class LocalVolumes implements Volumes {
 
   /** Loads all volumes. */
   async open(): Promise<void> {
-    await this.#records.open()
+    await this.#records.refresh()
   }
 
   /** Whether the volume belongs to a plugin, which may start after the daemon. */
@@ -147,6 +148,7 @@ export class LocalVolumes implements Volumes {
     const anonymous = options.Name === undefined || options.Name === ''
     const name = anonymous ? createHexId(this.#options.random) : (options.Name ?? '')
     return this.#locks.run(name, async () => {
+      await this.#requireDisks(name)
       const known = this.#records.find(name)
       const wanted = options.Driver ?? ''
       const driverName = wanted === '' ? (known?.driver ?? 'local') : wanted
@@ -324,6 +326,7 @@ export class LocalVolumes implements Volumes {
    */
   async acquire(name: string, user: string, place?: MountPlace): Promise<string> {
     return this.#locks.run(name, async () => {
+      await this.#requireDisks(name)
       const record = this.#get(name)
       const users = this.#active.get(name) ?? new Map<string, string>()
       const path = users.get(user) ?? (await this.#mount(record, user))
@@ -343,6 +346,19 @@ export class LocalVolumes implements Volumes {
   /** Runs `work` with the ids of those who have a volume mounted, while nobody can mount or unmount it. */
   withoutNewUsers<T>(name: string, work: (users: readonly string[]) => Promise<T>): Promise<T> {
     return this.#locks.run(name, () => work([...(this.#active.get(name)?.keys() ?? [])]))
+  }
+
+  /** Also finds the volume on a disk that has just been mounted. @throws ShoalError `disk-missing` */
+  async #requireDisks(name: string): Promise<void> {
+    const { root, disks, resolveBind } = this.#options
+    await this.#records.refresh()
+    const record = this.#records.find(name)
+    const options = record?.options ?? {}
+    const isPlain = record !== undefined && record.driver === undefined && !isMountedVolume(options)
+    const isBind = record?.driver === undefined && isBindVolume(options)
+    const path = isBind ? resolveBind(options['device'] ?? '') : isPlain ? this.#local.data(name) : join(root, name)
+    const disk = await disks.findMissing(path)
+    if (disk !== undefined) throw diskMissingError(disk)
   }
 
   async #mount(record: VolumeRecord, user: string): Promise<string> {

@@ -1,6 +1,7 @@
 import { existsSync, renameSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
-import { mkdir, readdir, rmdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { readdir, rmdir, stat } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { Mutex } from '../../../src/base/async/mutex.ts'
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Logger } from '../../../src/base/logger.ts'
@@ -15,6 +16,8 @@ import {
   removeUnfinished,
   writeDurably,
 } from '../../disk/durable-file.ts'
+import type { Disks } from '../disks/disks.ts'
+import { closeFolder } from '../files/close-folder.ts'
 import type { FileTrees } from '../files/file-trees.ts'
 
 /** Record of a volume, in a folder of its name. Volumes of the driver `local` have their data beside it. */
@@ -40,6 +43,9 @@ export interface VolumeRecordsOptions {
   readonly random: Random
   readonly mounts: Pick<KernelMounts, 'under' | 'unmount'>
   readonly trees: Pick<FileTrees, 'remove'>
+  readonly disks: Disks
+  /** Called when the folder of volumes was found anew, before its volumes are used. */
+  readonly onOpened: () => Promise<void>
 }
 
 /** Prefix of folders being deleted; volume names cannot begin with a dot. */
@@ -49,53 +55,85 @@ export const TREES_FOLDER = '.trees'
 /** Temporary folder beside the data, for copying an image's files into a new volume. */
 export const FILLING = '_filling'
 
-export type VolumeIndex = Pick<VolumeRecords, 'all' | 'find' | 'watch'>
+export type VolumeIndex = Pick<VolumeRecords, 'all' | 'find' | 'watch' | 'refresh' | 'generation'>
 
 /** Volume records on disk. */
 export class VolumeRecords {
   readonly #options: VolumeRecordsOptions
-  readonly #records = new Map<string, VolumeRecord>()
   readonly #watchers = new Set<() => void>()
+  readonly #refreshLock = new Mutex()
+  #records = new Map<string, VolumeRecord>()
+  /** What the records were read from: the folder of volumes, '' without its disk, and the mount points in it. */
+  #read: { readonly folder: string; readonly points: readonly string[] } | undefined
+  #generation = 0
 
   constructor(options: VolumeRecordsOptions) {
     this.#options = options
   }
 
+  /** Counts the readings of records. A volume that vanishes with one was not removed: its disk has changed. */
+  get generation(): number {
+    return this.#generation
+  }
+
+  /** Loads the records, and later those that a mount or an unmount has changed. */
+  refresh(): Promise<void> {
+    return this.#refreshLock.run(async () => {
+      const { root, disks, onOpened } = this.#options
+      const table = disks.readTable()
+      const isMissing = (await disks.findMissing(root)) !== undefined
+      const [before, points] = [this.#read, table.pointsIn(root).map(point => basename(point))]
+      if (before?.folder !== (isMissing ? '' : await identityOf(root))) {
+        if (!isMissing) await closeFolder(root)
+        const folder = isMissing ? '' : await identityOf(root)
+        const records = new Map<string, VolumeRecord>()
+        for (const name of isMissing ? [] : await readdir(root)) await this.#load(name, records)
+        if (!isMissing) await onOpened()
+        this.#records = records
+        this.#read = { folder, points }
+      } else {
+        const changed = [...points, ...before.points].filter(at => points.includes(at) !== before.points.includes(at))
+        if (changed.length === 0) return
+        for (const name of changed) await this.#load(name, this.#records)
+        this.#read = { ...before, points }
+      }
+      this.#generation++
+      for (const watcher of this.#watchers) watcher()
+    })
+  }
+
   /**
-   * Loads all records. A folder without one belongs to an unacknowledged create if it is empty; otherwise its record
-   * was lost, and it is left.
+   * Loads the record of a folder. A folder without one belongs to an unacknowledged create if it is empty; otherwise
+   * its record was lost, and it is left.
    */
-  async open(): Promise<void> {
-    const { root, logger } = this.#options
-    await mkdir(root, { recursive: true, mode: 0o700 })
-    for (const name of await readdir(root)) {
-      if (name === TREES_FOLDER) continue
-      if (name.startsWith(REMOVED_PREFIX)) {
-        await this.#deleteFolder(join(root, name)).catch((err: unknown) =>
-          logger.error('the data of a removed volume could not be deleted', { folder: join(root, name), err }),
+  async #load(name: string, records: Map<string, VolumeRecord>): Promise<void> {
+    const { root, disks, trees, logger } = this.#options
+    const folder = join(root, name)
+    if (name === TREES_FOLDER || name === 'lost+found') return
+    if (name.startsWith(REMOVED_PREFIX))
+      return this.#deleteFolder(folder).catch((err: unknown) =>
+        logger.error('the data of a removed volume could not be deleted', { folder, err }),
+      )
+    if ((await disks.findMissing(folder)) !== undefined) return void records.delete(name)
+    try {
+      await removeUnfinished(folder)
+      await trees.remove(join(folder, FILLING))
+      // What createDurably() leaves when the power fails before the client has its answer.
+      if (statSync(this.#path(name), { throwIfNoEntry: false })?.size === 0) {
+        logger.warn(
+          'a volume has an empty record, as when the power fails while it is made: it is given up if it is empty',
+          {
+            volume: name,
+          },
         )
-        continue
+        unlinkSync(this.#path(name))
       }
-      try {
-        await removeUnfinished(join(root, name))
-        await this.#options.trees.remove(join(root, name, FILLING))
-        // What createDurably() leaves when the power fails before the client has its answer.
-        if (statSync(this.#path(name), { throwIfNoEntry: false })?.size === 0) {
-          logger.warn(
-            'a volume has an empty record, as when the power fails while it is made: it is given up if it is empty',
-            {
-              volume: name,
-            },
-          )
-          unlinkSync(this.#path(name))
-        }
-        const record = await readJson<VolumeRecord>(this.#path(name))
-        if (record === undefined) await this.#removeEmpty(name)
-        else if (isRecordOf(record, name)) this.#records.set(name, record)
-        else throw damagedRecord(this.#path(name))
-      } catch (err) {
-        logger.error('a volume is left alone, for its record is damaged', { volume: name, reason: messageOf(err) })
-      }
+      const record = await readJson<VolumeRecord>(this.#path(name))
+      if (record === undefined) await this.#removeEmpty(name)
+      else if (isRecordOf(record, name)) records.set(name, record)
+      else throw damagedRecord(this.#path(name))
+    } catch (err) {
+      logger.error('a volume is left alone, for its record is damaged', { volume: name, reason: messageOf(err) })
     }
   }
 
@@ -143,6 +181,7 @@ export class VolumeRecords {
       await this.#options.trees.remove(join(root, name))
     }
     this.#records.delete(name)
+    for (const path of [join(root, name), join(root, name, '_data')]) this.#options.disks.forget(path)
     for (const watcher of this.#watchers) watcher()
     const isGone = removeEmptyVolume(removed)
     await syncDirectory(root)
@@ -188,6 +227,12 @@ export class VolumeRecords {
   #path(name: string): string {
     return join(this.#options.root, name, 'volume.json')
   }
+}
+
+/** Changes when something is mounted at the folder, or unmounted. */
+async function identityOf(folder: string): Promise<string> {
+  const found = await stat(folder, { bigint: true }).catch(() => undefined)
+  return `${found?.dev}:${found?.ino}`
 }
 
 /** Removes a volume without files, at once instead of by many calls on other threads. Returns whether it was one. */

@@ -1,9 +1,9 @@
 import { closeSync, openSync, readFileSync, realpathSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { ShoalError } from '../../../src/base/errors.ts'
-import type { KernelMounts, MountPropagation, MountRestriction, OverlayMount } from '../kernel.ts'
+import type { KernelMounts, MountEntry, MountPropagation, MountRestriction, OverlayMount } from '../kernel.ts'
 import type { IdMapping } from '../id-mapping.ts'
-import { splitMountOptions, withoutPasswords } from '../mount-options.ts'
+import { splitMountOptions, unescapeMountPath, withoutPasswords } from '../mount-options.ts'
 import { errnoError, errnoName, errnoText, type Libc } from './libc.ts'
 import { withOverlayOptions } from './overlay-options.ts'
 import type { CallResult, TimedMounts } from './timed-mounts.ts'
@@ -190,7 +190,7 @@ export class LinuxMounts implements KernelMounts {
       .split('\n')
       .map(line => line.split(' '))
       .filter(fields => fields.length > 6)
-      .map(fields => ({ point: unescape(fields[4] ?? ''), marks: fields.slice(6, fields.indexOf('-')) }))
+      .map(fields => ({ point: unescapeMountPath(fields[4] ?? ''), marks: fields.slice(6, fields.indexOf('-')) }))
       .filter(({ point }) => point === '/' || real === point || real.startsWith(`${point}/`))
     const best = mounts.reduce<(typeof mounts)[number] | undefined>(
       (found, mount) => (found === undefined || mount.point.length >= found.point.length ? mount : found),
@@ -204,13 +204,21 @@ export class LinuxMounts implements KernelMounts {
     }
   }
 
+  all(): readonly MountEntry[] {
+    const lines = readFileSync('/proc/self/mounts', 'utf8').trimEnd().split('\n')
+    return lines.map(line => {
+      const [, point = '', type = ''] = line.split(' ', 3)
+      return { point: unescapeMountPath(point), type, hasServer: WITH_SERVER.test(line) }
+    })
+  }
+
   under(prefix: string): readonly string[] {
     const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
     // Mostly nothing is mounted there, and hundreds of containers make thousands of long lines.
     if (!ESCAPED_IN_MOUNTINFO.test(prefix) && !mounts.includes(` ${prefix}`)) return []
     return mounts
       .split('\n')
-      .map(line => unescape(line.split(' ')[4] ?? ''))
+      .map(line => unescapeMountPath(line.split(' ')[4] ?? ''))
       .filter(point => point === prefix || point.startsWith(`${prefix}/`))
       .sort((a, b) => b.length - a.length)
   }
@@ -283,9 +291,4 @@ function callFailed(call: string, result: CallResult, timeoutMs = 0): ShoalError
 function withOurRoot({ uids, gids }: IdMapping): IdMapping {
   const ours = { container: OUR_ROOT_ON_DISK, host: 0, size: 1 }
   return { uids: [...uids, ours], gids: [...gids, ours] }
-}
-
-/** mountinfo writes space, tab, newline and backslash as octal. */
-function unescape(text: string): string {
-  return text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))
 }

@@ -3,6 +3,7 @@ import { loadLibc } from './libc.ts'
 
 /** __SO_ACCEPTCON in /proc/net/unix */
 const IS_LISTENING = '00010000'
+const F_DUPFD_CLOEXEC = 1030
 
 /**
  * Finds this process's listening descriptor of a Unix socket.
@@ -37,6 +38,11 @@ export function takeListeners(path: string, holder: string): readonly number[] {
     closeSync(pidfd)
     return taken < 0 ? [] : [taken]
   })
+}
+
+/** @returns a second descriptor of a listening socket, owned by the caller */
+export function duplicateListener(fd: number): number {
+  return loadLibc().fcntl(fd, F_DUPFD_CLOEXEC, 0)
 }
 
 /** The sockets that listen at the path, named as in /proc/PID/fd: "socket:[inode]". */

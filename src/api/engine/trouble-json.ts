@@ -41,8 +41,11 @@ export interface ClusterCountsJson {
 }
 
 export interface TroublesJson {
-  /** The responding host's role. Workers and standalone hosts know only their own troubles. */
-  readonly Role: 'manager' | 'worker' | 'standalone'
+  /**
+   * The responding host's role. Workers and standalone hosts know only their own troubles. It is unknown while the
+   * daemon waits for the disk of its data root.
+   */
+  readonly Role: 'manager' | 'worker' | 'standalone' | 'unknown'
   /** Only from a manager, and not for deployers. */
   readonly Cluster?: ClusterCountsJson
   /** Only for a deployer: its stacks, to which the answer is limited. */

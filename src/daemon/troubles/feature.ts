@@ -77,8 +77,12 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
   const ingressProblem = deps.agent()?.state.node?.description?.httpProblem
   const hidden = await engine.networks.hiddenPrograms?.().catch(() => undefined)
+  const missingDisks = engine.disks.awaited
   const found = [
-    ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, hidden, disconnection }, clock.nowMs()),
+    ...ownTroubles(
+      { node, disk: deps.diskState(), missingDisks, ingressProblem, hidden, disconnection },
+      clock.nowMs(),
+    ),
     ...(await restartLoops(engine.containers, clock.nowMs())),
   ]
   const isManager =
@@ -104,7 +108,7 @@ function subjectToJson(subject: TroubleSubject | undefined): TroubleJson['Subjec
   return { Type: subject?.type ?? '', ID: subject?.id ?? '', Name: subject?.name ?? '' }
 }
 
-function troubleToJson(trouble: Trouble): TroubleJson {
+export function troubleToJson(trouble: Trouble): TroubleJson {
   const { id, severity, subject, sinceMs, title, cause, remedy, isEvent, taskId } = trouble
   return {
     ID: id,

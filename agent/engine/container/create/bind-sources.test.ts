@@ -14,6 +14,7 @@ function actual(
 ): string {
   return new BindSources({
     mounts: { hasServers: () => false, probe: async () => undefined },
+    disks: { require: async () => undefined },
     dataRoot: '/data',
     apiSocket: () => ({ path: OURS }),
     socketOwner: () => owner,
@@ -57,6 +58,7 @@ test('an adoption gives containers our folders while dockerd still runs, also fo
   t.after(() => rmSync(dataRoot, { recursive: true }))
   const binds = new BindSources({
     mounts: { hasServers: () => false, probe: async () => undefined },
+    disks: { require: async () => undefined },
     dataRoot,
     look: path => (path.endsWith('.sock') ? 'socket' : 'other'),
   })

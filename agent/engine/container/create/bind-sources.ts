@@ -2,6 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { ADOPTED_ROOT_FILE, belowDockerRoot } from '../../../../src/base/docker-root.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import type { Disks } from '../../disks/disks.ts'
 import { requireAnswer, type ProbedMounts } from '../../volume/require-answer.ts'
 import type { ContainerMount } from '../record/container-record.ts'
 
@@ -23,6 +24,7 @@ export interface ApiSocket {
 export interface BindSourcesOptions {
   readonly dataRoot: string
   readonly mounts: ProbedMounts
+  readonly disks: Pick<Disks, 'require'>
   readonly apiSocket?: (() => ApiSocket | undefined) | undefined
   readonly socketOwner?: (() => SocketOwner) | undefined
   /** The kind of file at a host path. */
@@ -77,10 +79,16 @@ export class BindSources {
     return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined
   }
 
-  /** Like actual(), but first checks that the path is not on a hung mount. @throws ShoalError `mount-hung` */
-  async reachable(source: string): Promise<string> {
-    await requireAnswer(this.#options.mounts, source)
-    return this.actual(source)
+  /** Like actual(), but first checks the path's file system. @throws ShoalError `disk-missing`, `mount-hung` */
+  async reachable(mount: BoundPath): Promise<string> {
+    if (needsDisk(mount)) await this.#options.disks.require(this.redirectedFolder(mount.Source) ?? mount.Source)
+    await this.requireAnswer(mount.Source)
+    return this.actual(mount.Source)
+  }
+
+  /** @throws ShoalError `mount-hung` */
+  requireAnswer(source: string): Promise<void> {
+    return requireAnswer(this.#options.mounts, source)
   }
 
   #socket(source: string): string {
@@ -101,6 +109,13 @@ export class BindSources {
     if (path === undefined || fd === undefined) return []
     return mounts.some(({ Type, Source }) => Type === 'bind' && isSameFile(this.actual(Source), path)) ? [fd] : []
   }
+}
+
+type BoundPath = Pick<ContainerMount, 'Type' | 'Source' | 'Propagation'>
+
+/** A container with a shared bind may be the one that mounts something there, so it must not wait for that. */
+export function needsDisk({ Type, Propagation }: BoundPath): boolean {
+  return Type === 'bind' && !Propagation.includes('shared')
 }
 
 export function isSameFile(one: string, other: string): boolean {

@@ -1,6 +1,7 @@
+import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import type { Volume } from '../../../../src/api/engine/engine-json.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import { makeDirectory } from '../../../disk/durable-file.ts'
 import type { ImageStore } from '../../image/image-store.ts'
 import type { LocalVolumes } from '../../volume/local-volumes.ts'
@@ -64,7 +65,7 @@ export class MountResolver {
           tmpfsOptions: request.options,
         }
       case 'bind': {
-        const source = await this.#options.binds.reachable(request.source)
+        const source = await this.#bindSource(request)
         checkPropagation(source, this.#options.dataRoot, request.propagation)
         await prepareSource(source, request.createSource)
         return {
@@ -122,6 +123,19 @@ export class MountResolver {
     }
   }
 
+  async #bindSource(request: Extract<MountRequest, { readonly kind: 'bind' }>): Promise<string> {
+    const { source: Source, propagation: Propagation, createSource } = request
+    try {
+      return await this.#options.binds.reachable({ Type: 'bind', Source, Propagation })
+    } catch (error) {
+      if (!hasCode(error, 'disk-missing') || createSource) throw error
+      // As for any source that does not exist, a task is rejected, and its replacement may run on another node.
+      await this.#options.binds.requireAnswer(Source)
+      if (!existsSync(Source)) throw noSuchSource(`${Source} (${messageOf(error)})`, error)
+      throw error
+    }
+  }
+
   #volume(request: Extract<MountRequest, { readonly kind: 'volume' }>, containerId: string): Promise<Volume> {
     const unlessEmpty = (map: Readonly<Record<string, string>>): Readonly<Record<string, string>> | null =>
       Object.keys(map).length === 0 ? null : map
@@ -144,11 +158,11 @@ async function prepareSource(path: string, create: boolean): Promise<void> {
     return
   }
   await stat(path).catch((cause: unknown) => {
-    throw new ShoalError(
-      'invalid-argument',
-      'invalid-mount',
-      `invalid mount config for type "bind": bind source path does not exist: ${path}`,
-      { cause },
-    )
+    throw noSuchSource(path, cause)
   })
+}
+
+function noSuchSource(path: string, cause: unknown): ShoalError {
+  const message = `invalid mount config for type "bind": bind source path does not exist: ${path}`
+  return new ShoalError('invalid-argument', 'invalid-mount', message, { cause })
 }

@@ -96,7 +96,7 @@ export class MountSources {
       const files = await this.#hostMounts.image(container.id, index, layers, mapped)
       return mount.subpath === undefined ? files : resolveInRoot(files, mount.subpath)
     }
-    if (mount.Type !== 'volume' || mount.Name === undefined) return this.#options.binds.reachable(mount.Source)
+    if (mount.Type !== 'volume' || mount.Name === undefined) return this.#options.binds.reachable(mount)
     const found = await volumes.acquire(mount.Name, container.id, {
       destination: mount.Destination,
       writable: mount.RW,

@@ -1,7 +1,8 @@
 /** Rules for troubles that both the leader and the hosts evaluate. A host without a manager finds its own troubles. */
 import { binarySize } from '../../../base/human-size.ts'
 import { INGRESS_OWNER, type PortConflict } from '../../engine/port-check.ts'
-import type { ResponseCount, TroubleSubject } from '../../generated/troubles.ts'
+import type { MissingDisk, ResponseCount, TroubleSubject } from '../../generated/troubles.ts'
+import { howToGiveUp, MISSING_DISKS_MAX } from '../../engine/missing-disk.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
 import { safeError, sentence, someNames, type TroubleDraft } from './new-trouble.ts'
 import { programName } from './port-texts.ts'
@@ -31,6 +32,23 @@ export function diskTrouble(node: TroubleSubject, { level, reason, usage }: Disk
     figure: usage && `${usage.percent} % used, ${binarySize(usage.freeBytes, 3)} free`,
     cause: `${sentence(reason)} ${effect}`,
     remedy: `On ${node.name}, "shoal system df" shows Shoal's share, "du -xh" the rest. Free or add space.`,
+  }
+}
+
+export function missingDiskTrouble(node: TroubleSubject, disks: readonly MissingDisk[]): TroubleDraft {
+  const points = someNames(disks.map(({ mountPoint }) => mountPoint))
+  const [subject, it] = disks.length === 1 ? [`disk at ${points} is`, 'it'] : [`disks at ${points} are`, 'them']
+  return {
+    kind: 'disk-missing',
+    key: node.id || node.name,
+    subject: node,
+    isCritical: true,
+    tellAfterMs: 90_000,
+    title: `The ${subject} not mounted on ${node.name}`,
+    cause: `The volumes and containers that need ${it} wait, so that nothing starts on an empty folder.`,
+    remedy:
+      `Attach and mount ${it}; the node then goes on by itself. Only to go on without ${it}, on empty folders: ` +
+      `${disks.slice(0, MISSING_DISKS_MAX).map(howToGiveUp).join('; ')}.`,
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Node, Volume, VolumeCopy } from '../../generated/objects.ts'
 import type { VolumeState } from '../../generated/volumes.ts'
+import { namesMissingDisk } from '../../engine/missing-disk.ts'
 import { volumeName } from './volume-labels.ts'
 
 /** Whether a move has stopped the volume's tasks, or is stopping them: none may start. */
@@ -53,8 +54,11 @@ export function whyUnavailable(volume: Volume, node: Node | undefined, isOneOfSe
       `data of volume ${name} was on node ${host}, which was removed; ` +
       `join that host again if its disk is intact, or ${instead}`
     )
-  if (volume.missing !== undefined)
-    return `data of volume ${name} is missing on node ${host}: ${volume.missing}; ${remedy}`
+  if (volume.missing !== undefined) {
+    const wait = `it waits for the disk${copy === undefined ? '' : `, or ${remedy}`}`
+    const next = namesMissingDisk(volume.missing) ? wait : remedy
+    return `data of volume ${name} is missing on node ${host}: ${volume.missing}; ${next}`
+  }
   if (node.status?.state === 'down') {
     const since = node.downSinceMs === 0 ? '' : ` since ${timeText(node.downSinceMs)}`
     return `${where}, which has been down${since}; it waits for the node, or ${instead}`

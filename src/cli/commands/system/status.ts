@@ -22,6 +22,7 @@ const ROLE_NOTES: Readonly<Record<TroublesJson['Role'], string>> = {
   manager: 'This host is a manager, and knows only its own troubles now.',
   worker: 'This host is a worker. For the troubles of its cluster, run "shoal status" on a manager.',
   standalone: 'This host is not part of a cluster.',
+  unknown: 'The daemon of this host has not started yet.',
 }
 
 export const STATUS = command({

@@ -6,6 +6,7 @@ import { NOTHING_SENT, type SentFiles } from '../../../api/engine/sent-files.ts'
 import type { Volume } from '../../../api/generated/objects.ts'
 import type { VolumeInventory } from '../../../api/generated/volumes.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { diskNotMounted } from '../../../api/engine/missing-disk.ts'
 import { DATA_FOLDER_LABEL } from '../../../api/swarm/stack.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
@@ -51,10 +52,15 @@ export class LocalVolumeReconciler {
    */
   async provide(volume: Volume, labels?: Labels): Promise<DataState> {
     const name = volumeName(volume)
+    if (this.#marks.removed.includes(volume.id)) return { kind: 'gone' }
+    const disk = await this.#host.engine.disks.findMissing(dataFolderOf(this.#host, name))
+    if (disk !== undefined) return { kind: volume.hasData ? 'missing' : 'waits', why: diskNotMounted(disk) }
+    // A disk that has just been mounted may have the volume.
+    if (this.#host.engine.volumeIndex.find(name) === undefined) await this.#host.engine.volumeIndex.refresh()
+    if (this.#marks.isOutdated) return { kind: 'waits', why: 'its disk has just been mounted' }
     const record = this.#host.engine.volumeIndex.find(name)
     const mark = this.#marks.get(name)
     const epoch = dataEpoch(volume)
-    if (this.#marks.removed.includes(volume.id)) return { kind: 'gone' }
     if (record !== undefined && !isPlainLocalVolume(record))
       return volume.epoch === 0
         ? { kind: 'gone' }

@@ -28,8 +28,10 @@ export interface OwnerMark {
 /** Stores the ownership marker files of this node's volumes, and the ids of marked volumes that users have removed. */
 export class OwnerMarks {
   readonly #host: VolumeHost
-  readonly #marks = new Map<string, { readonly mark: OwnerMark; readonly record: VolumeRecord }>()
+  #marks = new Map<string, { readonly mark: OwnerMark; readonly record: VolumeRecord }>()
   #removed: readonly string[] = []
+  /** Of the engine's records, when the marks were read. */
+  #generation = 0
 
   constructor(host: VolumeHost) {
     this.#host = host
@@ -39,17 +41,24 @@ export class OwnerMarks {
     return this.#removed
   }
 
+  get isOutdated(): boolean {
+    return this.#generation !== this.#host.engine.volumeIndex.generation
+  }
+
   async open(): Promise<void> {
     const { engine, files, logger } = this.#host
     const read = <T>(path: string): Promise<T | undefined> =>
       files
         .readJson<T>(path)
         .catch((err: unknown) => void logger.error('cannot read the state of a volume', { path, err }))
+    this.#generation = engine.volumeIndex.generation
     this.#removed = (await read<string[]>(this.#removedPath)) ?? []
+    const marks = new Map<string, { readonly mark: OwnerMark; readonly record: VolumeRecord }>()
     for (const record of engine.volumeIndex.all()) {
       const mark = record.anonymous ? undefined : await read<OwnerMark>(this.#path(record.name))
-      if (mark !== undefined) this.#marks.set(record.name, { mark, record })
+      if (mark !== undefined) marks.set(record.name, { mark, record })
     }
+    this.#marks = marks
   }
 
   /** Returns the volume's owner mark; undefined if it has none, or its folder was deleted outside the engine. */
@@ -76,9 +85,15 @@ export class OwnerMarks {
     this.#marks.delete(name)
   }
 
-  /** Records which marked volumes were removed through the API. Unlike a lost disk, such a removal is intentional. */
-  async recordRemovals(): Promise<void> {
-    const gone = [...this.#marks].filter(([name, { record }]) => this.#host.engine.volumeIndex.find(name) !== record)
+  /**
+   * Reads the marks again if a disk has come or gone, and records which marked volumes were removed through the API.
+   * Unlike a lost disk, such a removal is intentional.
+   */
+  async refresh(): Promise<void> {
+    const { volumeIndex } = this.#host.engine
+    await volumeIndex.refresh()
+    while (this.isOutdated) await this.open()
+    const gone = [...this.#marks].filter(([name, { record }]) => volumeIndex.find(name) !== record)
     if (gone.length === 0) return
     for (const [name] of gone) this.#marks.delete(name)
     await this.#saveRemoved([...this.#removed, ...gone.flatMap(([, { mark }]) => (mark.isRetired ? [] : mark.id))])

@@ -44,13 +44,13 @@ export interface TreeRetention {
  * Stores trees: unmounted copies of volumes, in `.trees/VOLUME/TREE/data`. A tree is complete once it has `tree.json`.
  */
 export class TreeStore implements StagingFolders {
-  readonly #host: Pick<VolumeHost, 'kernel'>
+  readonly #host: Pick<VolumeHost, 'kernel' | 'engine'>
   readonly #files: VolumeFiles
   readonly #root: string
   readonly #held = new Set<string>()
   readonly #spareLock = new Mutex()
 
-  constructor(host: Pick<VolumeHost, 'kernel' | 'files' | 'volumesFolder'>) {
+  constructor(host: Pick<VolumeHost, 'kernel' | 'engine' | 'files' | 'volumesFolder'>) {
     this.#host = host
     this.#files = host.files
     this.#root = join(host.volumesFolder, TREES_FOLDER)
@@ -66,6 +66,7 @@ export class TreeStore implements StagingFolders {
   }
 
   async open(volumeId: string, treeId: string): Promise<string> {
+    await this.#host.engine.disks.require(this.#root)
     // Mode 0700 keeps other users out: the copied files have the owners and setuid bits that containers gave them.
     await this.#files.makeFolder(this.#folderOf(volumeId, treeId), 0o700)
     await this.#files.makeFolder(this.dataOf(volumeId, treeId), 0o755)

@@ -37,7 +37,7 @@ export interface VolumeHost {
   /** A folder below the exec root, for runtime state that does not survive a reboot. */
   readonly runFolder: string
   readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'eventLog'> &
-    FreezeEngine
+    FreezeEngine & { readonly disks: Pick<LocalEngine['disks'], 'findMissing' | 'require'> }
   readonly files: VolumeFiles
   readonly proxies?: Proxies
   readonly kernel: Kernel

@@ -9,6 +9,7 @@ import type {
   WatchVolumesResponse,
 } from '../../../api/generated/volumes.ts'
 import type { Labels } from '../../../api/swarm/labels/label-values.ts'
+import { namesMissingDisk } from '../../../api/engine/missing-disk.ts'
 import { isComposeService, stackOf } from '../../../api/swarm/stack.ts'
 import { dataEpoch } from '../../../api/swarm/volume/data-epoch.ts'
 import { settingsOf, SINGLE_WRITER_LABEL, volumeName } from '../../../api/swarm/volume/volume-labels.ts'
@@ -159,7 +160,7 @@ export class VolumeManager implements AsyncDisposable {
   async #requireData(volume: Volume, labels?: Labels): Promise<void> {
     const name = volumeName(volume)
     const state = await this.#lock.run(async () => {
-      await this.#marks.recordRemovals()
+      await this.#marks.refresh()
       const sameNamed = (this.#latest?.volumes ?? []).filter(other => volumeName(other) === name)
       // A node has one record per volume name. If the watch still shows a different record, wait: the local data may
       // have to be set aside first.
@@ -171,14 +172,14 @@ export class VolumeManager implements AsyncDisposable {
       return this.#provide(volume, labels)
     })
     this.#reconcileTrigger.ring()
-    if (state.kind === 'missing')
+    if (state.kind === 'missing' && !namesMissingDisk(state.why))
       throw new ShoalError(
         'failed-precondition',
         'volume-missing',
         `data of volume ${name} is missing on node ${this.#host.hostname}: ${state.why}`,
       )
     if (state.kind !== 'ready')
-      throw volumeNotReadyError(`volume ${name}: ${state.kind === 'waits' ? state.why : 'it is not there'}`)
+      throw volumeNotReadyError(`volume ${name}: ${'why' in state ? state.why : 'it is not there'}`)
   }
 
   async #provide(volume: Volume, labels?: Labels): Promise<DataState> {
@@ -254,7 +255,7 @@ export class VolumeManager implements AsyncDisposable {
       const isDone = await work().catch((err: unknown) => void logger.warn('cannot update a volume', { err }))
       isSettled &&= isDone !== false
     }
-    await attempt(() => this.#marks.recordRemovals())
+    await attempt(() => this.#marks.refresh())
     const volumes = this.#latest?.volumes
     if (volumes === undefined) return true
     const owned = volumes.filter(volume => volume.nodeId === nodeId)

@@ -151,7 +151,7 @@ test('a task does not start while the disk that was mounted at its volume is awa
   await stop('disk', 3)
   await lab.lab('exec', '3', 'umount', data)
   await cluster.docker('service', 'scale', '-d', 'disk=1')
-  await cluster.errorOf('disk', /no suitable node .*the disk that was mounted at \S+ is not there/)
+  await cluster.errorOf('disk', /the disk at \S+\/disk\/_data is not mounted/)
   await lab.lab('exec', '3', 'mount', '--bind', disk, data)
   await cluster.hostOf('disk', 3)
 })

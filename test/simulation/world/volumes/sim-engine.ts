@@ -53,7 +53,10 @@ export class SimEngine {
     return partOf<Engine>({
       keptVolumes: this.#kept,
       eventLog: partOf<Engine['eventLog']>(this.#events),
+      disks: { findMissing: async () => undefined, require: async () => undefined },
       volumeIndex: {
+        generation: 0,
+        refresh: async () => undefined,
         all: () => [...this.#records.values()],
         find: name => this.#records.get(name),
         watch: callback => {

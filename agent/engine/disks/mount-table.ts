@@ -1,0 +1,100 @@
+/** The host's mount points at one moment: those that are mounted, and those that /etc/fstab names. */
+import { readFileSync, readlinkSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import type { MountEntry } from '../../kernel/kernel.ts'
+import { unescapeMountPath } from '../../kernel/mount-options.ts'
+
+/** File systems that keep nothing over a reboot, or that belong to a program. */
+const NO_DISK = /^(swap|tmpfs|ramfs|devtmpfs|devpts|proc|sysfs|cgroup2?|hugetlbfs|nsfs|overlay|squashfs|autofs)$/
+/** As in the kernel. */
+const LINKS_MAX = 40
+
+export class MountTable {
+  readonly #mounts: ReadonlyMap<string, MountEntry>
+  readonly #listed: ReadonlySet<string>
+
+  /** @param fstab the text of /etc/fstab */
+  constructor(mounts: readonly MountEntry[], fstab: string) {
+    // Of stacked mounts the last one is visible.
+    this.#mounts = new Map(mounts.map(mount => [mount.point, mount]))
+    this.#listed = new Set(bootMountPoints(fstab).map(point => this.#resolve(point)))
+  }
+
+  /** An automount counts only once its file system is mounted on top of it. */
+  isMounted(point: string): boolean {
+    return this.#mounts.has(point) && !this.isAutomount(point)
+  }
+
+  isAutomount(point: string): boolean {
+    return this.#mounts.get(point)?.type === 'autofs'
+  }
+
+  /** Whether what is mounted there outlasts a reboot. A FUSE program may be a container, and wait for this one. */
+  hasDisk(point: string): boolean {
+    const type = this.#mounts.get(point)?.type
+    return type !== undefined && !NO_DISK.test(type) && !/^fuse(\.|$)/.test(type)
+  }
+
+  isInFstab(point: string): boolean {
+    return this.#listed.has(point)
+  }
+
+  /** The mount points directly in a folder. */
+  pointsIn(folder: string): readonly string[] {
+    const real = this.#resolve(folder)
+    return [...this.#mounts.keys()].filter(point => posix.dirname(point) === real)
+  }
+
+  /** The real folders that lead to a path, outermost first, with the path and without "/". */
+  foldersTo(path: string): readonly string[] {
+    const names = this.#resolve(path).split('/').filter(Boolean)
+    return names.map((_, at) => `/${names.slice(0, at + 1).join('/')}`)
+  }
+
+  /**
+   * Follows symbolic links, also one whose target is on a missing disk. It looks into no file system that has a server,
+   * where a call may hang.
+   */
+  #resolve(path: string): string {
+    const names = path.split('/')
+    let real = '/'
+    for (let links = 0, name = names.shift(); name !== undefined; name = names.shift()) {
+      real = join(real, name)
+      if (this.#mounts.get(real)?.hasServer === true) return join(real, ...names)
+      const target = links < LINKS_MAX ? linkTarget(real) : undefined
+      if (target === undefined) continue
+      links++
+      names.unshift(...target.split('/'))
+      real = target.startsWith('/') ? '/' : posix.dirname(real)
+    }
+    return real
+  }
+}
+
+/** The text of an fstab file; empty if the host has none. */
+export function readFstab(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+/** The mount points of the disks that a boot mounts. With x-systemd.automount, `noauto` has no effect. */
+function bootMountPoints(fstab: string): readonly string[] {
+  return fstab.split('\n').flatMap(line => {
+    const [source = '', point = '', type = '', optionList = ''] = line.trim().split(/\s+/)
+    const options = optionList.split(',')
+    const isManual = options.includes('noauto') && !options.includes('x-systemd.automount')
+    const isDisk = !source.startsWith('#') && point.startsWith('/') && !NO_DISK.test(type)
+    return isDisk && !isManual ? [unescapeMountPath(point)] : []
+  })
+}
+
+function linkTarget(path: string): string | undefined {
+  try {
+    return readlinkSync(path)
+  } catch {
+    return undefined
+  }
+}
