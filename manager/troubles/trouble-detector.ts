@@ -19,6 +19,7 @@ import { responseFindings } from './response-findings.ts'
 import { routeFindings } from './route-findings.ts'
 import { cpuNotes, memoryKillFindings, withLargestUsers } from './shortage-findings.ts'
 import { siteFindings } from './site-findings.ts'
+import { withTaskDisks } from './task-disk-findings.ts'
 import { taskFindings } from './task-findings.ts'
 import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.ts'
 import { updateFindings } from './update-findings.ts'
@@ -108,7 +109,7 @@ export class TroubleDetector {
     ]
     return this.#features.reduce(
       (all, feature) => feature.adjustTroubles?.(context, all, this.#routeCache) ?? all,
-      withLargestUsers(context.view, found, reports),
+      withTaskDisks(context.view, withLargestUsers(context.view, found, reports), reports),
     )
   }
 

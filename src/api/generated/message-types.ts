@@ -641,6 +641,8 @@ import type {
   Shortages,
   SiteFault,
   SiteReport,
+  TaskDiskShortage,
+  TaskDisks,
   Trouble,
   TroubleList,
   TroubleNote,
@@ -1245,6 +1247,8 @@ export interface MessageTypes {
   readonly TakenPort: TakenPort
   readonly TakenPorts: TakenPorts
   readonly Task: Task
+  readonly TaskDiskShortage: TaskDiskShortage
+  readonly TaskDisks: TaskDisks
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad
   readonly TaskMove: TaskMove

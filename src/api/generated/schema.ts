@@ -14478,6 +14478,48 @@ export const SCHEMA = {
         "shortages": {
          "type": "Shortages",
          "id": 12
+        },
+        "taskDisks": {
+         "type": "TaskDisks",
+         "id": 14
+        }
+       }
+      },
+      "TaskDiskShortage": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "users": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "isFull": {
+         "type": "bool",
+         "id": 3
+        },
+        "isOfInodes": {
+         "type": "bool",
+         "id": 4
+        },
+        "percent": {
+         "type": "uint32",
+         "id": 5
+        },
+        "free": {
+         "type": "uint64",
+         "id": 6
+        }
+       }
+      },
+      "TaskDisks": {
+       "fields": {
+        "shortages": {
+         "rule": "repeated",
+         "type": "TaskDiskShortage",
+         "id": 1
         }
        }
       },

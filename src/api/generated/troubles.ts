@@ -118,6 +118,25 @@ export interface NodeReport {
   readonly hidden?: PortConflicts
   /** absent: its tasks have lacked neither memory nor CPU */
   readonly shortages?: Shortages
+  /** absent: the other disks that its containers write to have room */
+  readonly taskDisks?: TaskDisks
+}
+
+/** A file system that containers write to, other than the data root's, and that is short of bytes or inodes. */
+export interface TaskDiskShortage {
+  readonly mountPoint: string
+  /** names of services, and of containers outside services */
+  readonly users: readonly string[]
+  /** false: nearly full */
+  readonly isFull: boolean
+  /** percent and free count inodes, not bytes */
+  readonly isOfInodes: boolean
+  readonly percent: number
+  readonly free: number
+}
+
+export interface TaskDisks {
+  readonly shortages: readonly TaskDiskShortage[]
 }
 
 /** limit: the task's own. host: the memory of the host, or of all its containers together. */

@@ -1,6 +1,6 @@
 import type { Networks } from '../../../agent/network/networks.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
-import type { NodeReport } from '../../api/generated/troubles.ts'
+import type { NodeReport, TaskDiskShortage } from '../../api/generated/troubles.ts'
 import type { RequestStep } from '../../api/swarm/response-times.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -18,6 +18,7 @@ export interface NodeReporterDeps {
   readonly backupFailure: () => string
   readonly diskPressureManager: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
   readonly shortages: { readonly report: NodeReport['shortages'] }
+  readonly taskDisks: { readonly shortages: readonly TaskDiskShortage[] }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -42,7 +43,9 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       const { usage: disk, deleted } = deps.diskPressureManager
       const sites = deps.siteReport()
       const shortages = deps.shortages.report
-      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages) === undefined
+      const shortDisks = deps.taskDisks.shortages
+      const taskDisks = shortDisks.length === 0 ? undefined : { shortages: shortDisks }
+      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages ?? taskDisks) === undefined
       if (responses.length === 0 && backupFailure === '' && isCalm) return undefined
       return {
         responses,
@@ -52,6 +55,7 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
         ...(sites && { sites }),
         ...(hidden && { hidden }),
         ...(shortages && { shortages }),
+        ...(taskDisks && { taskDisks }),
       }
     },
     watch: services => window.watch(services),

@@ -3,9 +3,14 @@ import type { Engine } from '../../../agent/engine/engine.ts'
 import type { PortConflict } from '../../api/engine/port-check.ts'
 import type { DiskState } from '../../api/swarm/node-disk.ts'
 import { RESTART_TO_LOAD } from '../../api/swarm/swarm-state-error.ts'
-import { diskTrouble, hiddenProgramTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
+import {
+  diskTrouble,
+  hiddenProgramTrouble,
+  ingressTrouble,
+  taskDiskTrouble,
+} from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
-import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
+import type { TaskDiskShortage, Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
 import { CRASHES_MIN } from '../../api/swarm/trouble/crash-loop.ts'
 import { MANAGER_RECOVERY_HINT } from '../../base/manager-recovery-hint.ts'
 
@@ -27,6 +32,7 @@ const DISCONNECTIONS = {
 export interface HostState {
   readonly node: TroubleSubject
   readonly disk: DiskState | undefined
+  readonly taskDisks?: readonly TaskDiskShortage[]
   readonly ingressProblem: string | undefined
   readonly hidden?: readonly PortConflict[] | undefined
   /** Why the host is disconnected from its cluster. Undefined if it is connected, or is not in a cluster. */
@@ -35,12 +41,13 @@ export interface HostState {
 
 /** This host's troubles. Their start time is not recorded anywhere, so they are dated `nowMs`. */
 export function ownTroubles(
-  { node, disk, ingressProblem, hidden = [], disconnection }: HostState,
+  { node, disk, taskDisks = [], ingressProblem, hidden = [], disconnection }: HostState,
   nowMs: number,
 ): Trouble[] {
   return [
     ...(disconnection === undefined ? [] : [disconnected(node, disconnection)]),
     ...(disk === undefined ? [] : [diskTrouble(node, disk)]),
+    ...taskDisks.map(shortage => taskDiskTrouble(node, shortage)),
     ...(ingressProblem === undefined ? [] : [ingressTrouble([node], ingressProblem)]),
     ...hidden.map(conflict => hiddenProgramTrouble([node], conflict)),
   ].map(draft => newTrouble(draft, nowMs))

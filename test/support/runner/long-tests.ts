@@ -66,8 +66,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     related: 'upgrade/pushed-images',
   }),
   row('long/disk-cleanup', {
-    covers: 'src/features/disk-cleanup',
-    tests: 'disk-pressure:120 disk-cleaning:400',
+    covers: 'src/features/disk-cleanup src/daemon/task-disks',
+    tests: 'task-disks:80 disk-pressure:120 disk-cleaning:400',
   }),
   row('long/follow', {
     covers: 'src/features/follow',
