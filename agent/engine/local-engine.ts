@@ -8,6 +8,7 @@ import type { ConnectableContainers, ContainerNetworks } from '../network/contai
 import type { Networks } from '../network/networks.ts'
 import type { BuilderParts, EngineBuilder } from './builder-parts.ts'
 import { staleBindWarnings } from './container/stale-binds.ts'
+import { writtenPaths, type WrittenPaths } from './container/written-paths.ts'
 import { CgroupUsages, type ContainerUsage } from './container/cgroup-usage.ts'
 import type { MemoryKills } from './container/run/memory-kills.ts'
 import { commitContainer } from './container/commit-container.ts'
@@ -149,6 +150,7 @@ export interface LocalEngine extends Engine {
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
   readonly imageCleaner: ImageCleaner
+  readonly writtenPaths: () => readonly WrittenPaths[]
   readonly staleBindWarnings: () => readonly string[]
   /** The host path that a bind of this source mounts, such as our own socket for Docker's. */
   readonly bindSourceOf: (source: string) => string
@@ -212,6 +214,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       const container = table.all().find(({ record }) => record.id === id)
       return container === undefined ? undefined : parts.health.suspend(container)
     },
+    writtenPaths: () => writtenPaths(table, volumes),
     staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher, volumes.index),
     bindSourceOf: source => parts.binds.actual(source),
     imageStore: images,

@@ -6,6 +6,7 @@ import { sha256Hex } from '../../src/system/sha256.ts'
 import { CAPABILITIES } from './capabilities.ts'
 import { FakeMonitor } from './fake-monitor.ts'
 import type {
+  DiskFigures,
   CgroupController,
   Kernel,
   KernelCgroups,
@@ -72,6 +73,15 @@ export class FakeMounts implements KernelMounts {
     this.#add(target, `${type}:${source}:${options}`)
   }
   async probe(_target: string): Promise<void> {}
+  async measure(): Promise<DiskFigures> {
+    return { bsize: 0, blocks: 0, bfree: 0, bavail: 0, files: 0, ffree: 0 }
+  }
+  list(): readonly [] {
+    return []
+  }
+  readLink(): undefined {
+    return undefined
+  }
   hasServers(): boolean {
     return false
   }

@@ -46,6 +46,15 @@ export interface KernelMounts {
   unmount(target: string, timeoutMs?: number): Promise<void>
   /** Checks in a process that the server of a mounted file system answers. @throws as mount() */
   probe(target: string, timeoutMs: number): Promise<void>
+  /**
+   * statfs(2). Runs on another thread.
+   * @param timeoutMs as for mount()
+   */
+  measure(path: string, timeoutMs?: number): Promise<DiskFigures>
+  /** All mounts, in the kernel's order. */
+  list(): readonly HostMount[]
+  /** The target of a symbolic link; undefined for other files, and for a missing one. */
+  readLink(path: string): string | undefined
   /** Whether any file system is mounted whose calls wait for a server: NFS, SMB, FUSE and the like. */
   hasServers(): boolean
   /** Propagation of the mount that holds `path`; undefined if the path does not exist. */
@@ -73,6 +82,26 @@ export interface KernelMounts {
 }
 
 export type MountRestriction = 'ro' | 'nosuid' | 'nodev' | 'noexec'
+
+export interface HostMount {
+  readonly mountPoint: string
+  /** "MAJOR:MINOR", the same for all mounts of one file system. */
+  readonly device: string
+  readonly type: string
+  readonly isReadOnly: boolean
+  /** Whether its calls wait for a server. */
+  readonly hasServer: boolean
+}
+
+/** The figures of statfs(2). */
+export interface DiskFigures {
+  readonly bsize: number
+  readonly blocks: number
+  readonly bfree: number
+  readonly bavail: number
+  readonly files: number
+  readonly ffree: number
+}
 
 export interface MountPropagation {
   readonly mountPoint: string

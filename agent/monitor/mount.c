@@ -1,6 +1,7 @@
 /* `shoal-monitor --mount SECONDS CALL PATH [FLAGS]`: one system call that may wait for a file server. A process can be
  * killed in that wait, a thread of the daemon cannot. CALL is mount, unmount or statfs. For mount, standard input has
- * source, type and data, each ended by a zero byte: the data may hold a password. Prints errno, or 0. */
+ * source, type and data, each ended by a zero byte: the data may hold a password. Prints errno, or 0. After a 0,
+ * statfs prints the block size, the total, free and available blocks, and the total and free inodes. */
 #define _GNU_SOURCE
 #include "monitor.h"
 #include <errno.h>
@@ -21,6 +22,14 @@ static int mount_from_input(const char *target, unsigned long flags) {
     return mount(fields[0], target, *fields[1] ? fields[1] : NULL, flags, *fields[2] ? fields[2] : NULL);
 }
 
+static int print_figures(const struct statfs *facts) {
+    /* Blocks are counted in f_frsize. Some FUSE servers and virtiofs have a larger f_bsize. */
+    unsigned long long size = (unsigned long long)(facts->f_frsize ? facts->f_frsize : facts->f_bsize);
+    unsigned long long blocks = facts->f_blocks, free_blocks = facts->f_bfree, available = facts->f_bavail;
+    unsigned long long inodes = facts->f_files, free_inodes = facts->f_ffree;
+    return printf("0 %llu %llu %llu %llu %llu %llu\n", size, blocks, free_blocks, available, inodes, free_inodes) < 0;
+}
+
 int mount_main(int argc, char **argv) {
     if (argc < 5) return 2;
     /* SIGALRM ends the process, also when the daemon is gone. */
@@ -32,5 +41,6 @@ int mount_main(int argc, char **argv) {
     else if (strcmp(argv[3], "unmount") == 0) result = umount2(argv[4], MNT_DETACH);
     else if (strcmp(argv[3], "statfs") == 0) result = statfs(argv[4], &facts);
     else return 2;
+    if (result == 0 && strcmp(argv[3], "statfs") == 0) return print_figures(&facts);
     return printf("%d\n", result == 0 ? 0 : errno) < 0;
 }

@@ -91,6 +91,30 @@ tests:
               summary: The disk of a will be full within four hours
               description: '"shoal system df" there shows what takes the room.'
 
+  - name: a task's disk that runs out of bytes or inodes, but not one that rests high or grows while it has room
+    interval: 1m
+    input_series:
+      - { series: 'shoal_task_disk_size_bytes{job="shoal", instance="a", mountpoint="/db"}', values: 1000x60 }
+      - { series: 'shoal_task_disk_free_bytes{job="shoal", instance="a", mountpoint="/db"}', values: 250-2x60 }
+      - { series: 'shoal_task_disk_inodes{job="shoal", instance="a", mountpoint="/mail"}', values: 1000x60 }
+      - { series: 'shoal_task_disk_free_inodes{job="shoal", instance="a", mountpoint="/mail"}', values: 250-2x60 }
+      - { series: 'shoal_task_disk_size_bytes{job="shoal", instance="a", mountpoint="/films"}', values: 1000x60 }
+      - { series: 'shoal_task_disk_free_bytes{job="shoal", instance="a", mountpoint="/films"}', values: 40x60 }
+      - { series: 'shoal_task_disk_size_bytes{job="shoal", instance="a", mountpoint="/new"}', values: 1000x60 }
+      - { series: 'shoal_task_disk_free_bytes{job="shoal", instance="a", mountpoint="/new"}', values: 900-5x60 }
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: ShoalTaskDiskFillsSoon
+        exp_alerts:
+          - exp_labels: { job: shoal, instance: a, mountpoint: /db, severity: warning }
+            exp_annotations:
+              summary: The disk at /db of a will be full within four hours
+              description: '"df -h" and "df -i" there show whether it runs out of bytes or of inodes.'
+          - exp_labels: { job: shoal, instance: a, mountpoint: /mail, severity: warning }
+            exp_annotations:
+              summary: The disk at /mail of a will be full within four hours
+              description: '"df -h" and "df -i" there show whether it runs out of bytes or of inodes.'
+
   - name: a network with less than a tenth of its addresses
     interval: 1m
     input_series:

@@ -47,6 +47,20 @@ groups:
           summary: The disk of {{ $labels.instance }} will be full within four hours
           description: '"shoal system df" there shows what takes the room.'
 
+      # Jobs fill and empty such disks, so only growth within the last fifth counts.
+      - alert: ShoalTaskDiskFillsSoon
+        expr: >-
+          (shoal_task_disk_free_bytes / shoal_task_disk_size_bytes < 0.2
+          and predict_linear(shoal_task_disk_free_bytes[1h], 4 * 3600) < 0)
+          or (shoal_task_disk_free_inodes / shoal_task_disk_inodes < 0.2
+          and predict_linear(shoal_task_disk_free_inodes[1h], 4 * 3600) < 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk at {{ $labels.mountpoint }} of {{ $labels.instance }} will be full within four hours
+          description: '"df -h" and "df -i" there show whether it runs out of bytes or of inodes.'
+
       - alert: ShoalNetworkNearlyFull
         expr: >-
           max by (job, network, subnet)

@@ -1,10 +1,18 @@
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
 import { hasManyFailures } from '../../src/api/swarm/trouble/failing-requests.ts'
-import { failuresOf, RESPONSE_COUNTS_MAX, SHORTAGES_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
+import {
+  failuresOf,
+  RESPONSE_COUNTS_MAX,
+  SHORTAGES_MAX,
+  TASK_DISKS_MAX,
+} from '../../src/api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { printableLine } from '../../src/base/text/printable.ts'
 
 const NAME_LENGTH_MAX = 200
+/** A mount point is part of a trouble's id, by which an alert is muted. */
+const MOUNT_POINT_LENGTH_MAX = 300
+const DISK_USERS_MAX = 500
 const FAILURE_LENGTH_MAX = 1_000
 /** Number of heartbeat periods after which a node's report expires. */
 const PERIODS_KEPT = 4
@@ -32,7 +40,10 @@ export class NodeReportCache {
     else {
       const responses = report.responses.slice(0, RESPONSE_COUNTS_MAX)
       const bounded = { ...report, responses, backupFailure: report.backupFailure.slice(0, FAILURE_LENGTH_MAX) }
-      this.#reports.set(nodeId, { report: withBoundedShortages(bounded), atMs: this.#clock.monotonicMs() })
+      this.#reports.set(nodeId, {
+        report: withBoundedDisks(withBoundedShortages(bounded)),
+        atMs: this.#clock.monotonicMs(),
+      })
     }
     return this.#watched
   }
@@ -89,4 +100,14 @@ function withBoundedShortages(report: NodeReport): NodeReport {
     busiest: name(busiest),
   }
   return { ...report, shortages }
+}
+
+function withBoundedDisks(report: NodeReport): NodeReport {
+  if (report.taskDisks === undefined) return report
+  const shortages = report.taskDisks.shortages.slice(0, TASK_DISKS_MAX).map(disk => ({
+    ...disk,
+    mountPoint: printableLine(disk.mountPoint.slice(0, MOUNT_POINT_LENGTH_MAX)),
+    users: disk.users.slice(0, DISK_USERS_MAX).map(name => name.slice(0, NAME_LENGTH_MAX)),
+  }))
+  return { ...report, taskDisks: { shortages } }
 }

@@ -496,3 +496,41 @@ test('tasks that an older node reports as killed count too, without a guess at t
   assert.deepEqual(await world.after(5_000), ['Service web keeps running out of memory'])
   assert.match(world.state.list.troubles[0]?.cause ?? '', /its node cannot tell whether/)
 })
+
+test('a full disk of tasks is a trouble of its own, and explains only the ends of those that write to it', async () => {
+  const stopped = (serviceId: string): Draft<StoreObject> => {
+    const status = { state: 'failed', err: 'task: non-zero exit (1)', appliedAtMs: START_MS + 25_000 } as const
+    const spec = { restart: { condition: 'none' } } as const
+    return {
+      task: { id: `task-${serviceId}`, serviceId, slot: 1, nodeId: 'a', desiredState: 'shutdown', spec, status },
+    }
+  }
+  const services = ['db', 'web'].map(id => ({ service: { id, spec: { ...service(id).service?.spec, task: {} } } }))
+  await using world = await watching([node('a'), ...services])
+  const shortages = [
+    { mountPoint: '/mnt/db', users: ['db', 'export'], isFull: true, percent: 100 },
+    { mountPoint: '/mnt/mail', users: ['web'], isOfInodes: true, percent: 91, free: 900 },
+  ]
+  const after = async (steps: number): Promise<readonly string[]> => {
+    for (let step = 0; step < steps; step++) {
+      world.watch.reports.exchange('a', make('NodeReport', { taskDisks: { shortages } }))
+      await world.after(5_000)
+    }
+    return world.after(0)
+  }
+  assert.deepEqual(await after(6), [
+    'The disk at /mnt/db on a is full: 100 % used, 0B free',
+    'The disk at /mnt/mail on a has few inodes left: 91 % used, 900 free',
+  ])
+  await world.put(stopped('db'))
+  await world.put(stopped('web'))
+  await after(4)
+  const { troubles } = world.state.list
+  assert.deepEqual(
+    troubles.map(({ id }) => id),
+    ['disk-full/a:/mnt/db', 'tasks-stopped/web', 'disk-full/a:/mnt/mail'],
+  )
+  assert.match(troubles[0]?.cause ?? '', /^It is written to by db, export\. .* Services that fail there: db /)
+  shortages.length = 0
+  assert.doesNotMatch((await after(6)).join(), /disk/)
+})

@@ -60,6 +60,7 @@ export function createApi(host: Host, member: Member, deps: ApiDeps): HttpServer
   metrics?.addCluster({
     managerStatus: () => swarm.managerStatus(),
     load: () => sampler.latest,
+    taskDisks: () => host.taskDisks.disks,
     troubles: async () => (await swarm.manager().unary(TROUBLES_RPC.list, {}, { timeoutMs: SCRAPE_MS })).list,
     taskLabels: () => engine.usages().map(({ labels }) => labels),
     control,

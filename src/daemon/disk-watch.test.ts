@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { TaskGroup } from '../base/async/task-group.ts'
 import { FakeClock } from '../platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../platform/log/memory-logger.ts'
-import { DiskWatch, type DiskFigures } from './disk-watch.ts'
+import type { DiskFigures } from '../../agent/kernel/kernel.ts'
+import { DiskWatch } from './disk-watch.ts'
 
 const LARGE: DiskFigures = {
   bsize: 2 ** 20,

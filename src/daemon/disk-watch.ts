@@ -1,16 +1,7 @@
 import { statfs } from 'node:fs/promises'
+import type { DiskFigures } from '../../agent/kernel/kernel.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
-
-/** The figures of statfs(2). */
-export interface DiskFigures {
-  readonly bsize: number
-  readonly blocks: number
-  readonly bfree: number
-  readonly bavail: number
-  readonly files: number
-  readonly ffree: number
-}
 
 const POLL_MS = 2_000
 /** Free space that a new container's folders and records need, capped at SHARE of a small file system. */

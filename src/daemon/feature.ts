@@ -12,6 +12,7 @@ import type { TaskAccessBackend } from '../http/task-access/task-access-backend.
 import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { LiveConfig } from './config/live-config.ts'
+import type { TaskDiskWatch } from './task-disks/task-disk-watch.ts'
 
 export interface FeatureDeps extends SharedServices {
   /** This host's cluster membership. Pass it to managerCaller() to make RPCs. */
@@ -24,6 +25,7 @@ export interface FeatureDeps extends SharedServices {
   readonly agent: () => OwnAgent | undefined
   /** Undefined while this host's disk has room. */
   readonly diskState: () => DiskState | undefined
+  readonly taskDisks: Pick<TaskDiskWatch, 'shortages'>
   readonly engine: LocalEngine
   readonly sockets: NetnsSockets
   /** The daemon's configuration, which a reload can change. */

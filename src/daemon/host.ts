@@ -28,6 +28,7 @@ import { MemoryReserve } from './memory-reserve.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import type { HostDeps } from './node-feature.ts'
+import { TaskDiskWatch } from './task-disks/task-disk-watch.ts'
 
 /** Version of all formats below the data root (docs/reference/formats.md). */
 const DATA_FORMAT = 1
@@ -42,6 +43,7 @@ export interface Host extends HostDeps, SharedServices {
   readonly selfCheck: SelfCheck
   readonly work: TaskGroup
   readonly disks: DiskWatch
+  readonly taskDisks: TaskDiskWatch
   readonly memoryReserve: MemoryReserve
   readonly sampler: LoadSampler
 }
@@ -90,11 +92,21 @@ export async function openHost(
   const memoryReserve = new MemoryReserve(kernel, () => live.current)
   work.run('reserve memory', signal => memoryReserve.run(clock, signal))
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger, own })
+  const { dataRoot } = config
+  const taskDisks = new TaskDiskWatch({
+    dataRoot,
+    containers: engine.writtenPaths,
+    mounts: kernel.mounts,
+    clock,
+    logger,
+  })
+  // The watch shares the sampler's timer, so that an idle host wakes no more often.
+  sampler.subscribe(() => void taskDisks.sample())
   const { sockets } = networkKernel
   const deps: HostDeps = { ...given, clock, random, kernel, sockets, id, engine, audit, resources: sampler }
   const services = NODE_HOOKS.createSharedServices(deps)
   services.ingress.requests.subscribe(step => metrics?.responseTimes.add(step))
-  return { ...deps, ...services, kv, attachments, metrics, selfCheck, work, disks, memoryReserve, sampler }
+  return { ...deps, ...services, kv, attachments, metrics, selfCheck, work, disks, taskDisks, memoryReserve, sampler }
 }
 
 /** Opens the agent's store. Only one process can open it, so this locks everything below the data root. */

@@ -340,6 +340,11 @@ export class LocalVolumes implements Volumes {
     })
   }
 
+  /** Where a volume is mounted for this user; undefined if it is not. */
+  pathOf(name: string, user: string): string | undefined {
+    return this.#active.get(name)?.get(user)
+  }
+
   /** Runs `work` with the ids of those who have a volume mounted, while nobody can mount or unmount it. */
   withoutNewUsers<T>(name: string, work: (users: readonly string[]) => Promise<T>): Promise<T> {
     return this.#locks.run(name, () => work([...(this.#active.get(name)?.keys() ?? [])]))

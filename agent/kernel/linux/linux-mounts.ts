@@ -1,7 +1,14 @@
-import { closeSync, openSync, readFileSync, realpathSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { closeSync, lstatSync, openSync, readFileSync, readlinkSync, realpathSync } from 'node:fs'
+import { open, statfs } from 'node:fs/promises'
 import { ShoalError } from '../../../src/base/errors.ts'
-import type { KernelMounts, MountPropagation, MountRestriction, OverlayMount } from '../kernel.ts'
+import type {
+  DiskFigures,
+  HostMount,
+  KernelMounts,
+  MountPropagation,
+  MountRestriction,
+  OverlayMount,
+} from '../kernel.ts'
 import type { IdMapping } from '../id-mapping.ts'
 import { splitMountOptions, withoutPasswords } from '../mount-options.ts'
 import { errnoError, errnoName, errnoText, type Libc } from './libc.ts'
@@ -24,8 +31,10 @@ const MOUNT_ATTRIBUTES_BYTES = 32
 const MOUNT_ATTR_IDMAP = 0x00100000n
 /** An owner on disk that no image has. */
 const OUR_ROOT_ON_DISK = 4_294_967_293
+const SERVER_TYPES = 'nfs4?|cifs|smb3|ceph|9p|virtiofs|lustre|afs|autofs|fuse(?:blk)?'
+const SERVER_TYPE = new RegExp(`^(?:${SERVER_TYPES})(?:\\.|$)`)
 /** A line of /proc/self/mounts. systemd has an automount below /proc on every host. */
-const WITH_SERVER = /^\S+ (?!\/proc\/)\S+ (?:nfs4?|cifs|smb3|ceph|9p|virtiofs|lustre|afs|autofs|fuse(?:blk)?)[. ]/m
+const WITH_SERVER = new RegExp(`^\\S+ (?!/proc/)\\S+ (?:${SERVER_TYPES})[. ]`, 'm')
 /** struct statvfs of 64-bit glibc, generously; f_flag stands behind nine longs. */
 const STATVFS_BYTES = 256
 const STATVFS_FLAG = 72
@@ -165,6 +174,31 @@ export class LinuxMounts implements KernelMounts {
     if ((await call) === 0) return
     if (this.under(target).includes(target))
       throw new ShoalError('internal', 'unmount-failed', `cannot unmount ${target}`)
+  }
+
+  async measure(path: string, timeoutMs?: number): Promise<DiskFigures> {
+    const result = await (timeoutMs === undefined ? statfs(path) : this.#timed.measure(path, timeoutMs))
+    if (typeof result !== 'object') throw callFailed(`statfs ${path}`, result, timeoutMs)
+    return result
+  }
+
+  list(): readonly HostMount[] {
+    const lines = readFileSync('/proc/self/mountinfo', 'utf8').trimEnd().split('\n')
+    return lines.map(line => {
+      const fields = line.split(' ')
+      const [, , device = '', , point = '', options] = fields
+      const [type = '', , superOptions] = fields.slice(fields.indexOf('-') + 1)
+      const isReadOnly = [options, superOptions].some(list => list?.split(',')[0] === 'ro')
+      return { mountPoint: unescape(point), device, type, isReadOnly, hasServer: SERVER_TYPE.test(type) }
+    })
+  }
+
+  readLink(path: string): string | undefined {
+    try {
+      return lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined
+    } catch {
+      return undefined
+    }
   }
 
   hasServers(): boolean {

@@ -78,6 +78,10 @@ test('a worker reports its tasks by slot and not by id, and nothing of consensus
   await new NodeMetrics(registry, {
     managerStatus: async () => undefined,
     load: () => make('NodeLoad', { tasks: ids.map(taskId => ({ taskId, microCpus: 250_000, memoryBytes: 5 })) }),
+    taskDisks: () => [
+      { mountPoint: '/ext4', bytes: { total: 1000, free: 10 }, inodes: { total: 50, free: 5 } },
+      { mountPoint: '/btrfs', bytes: { total: 2000, free: 20 }, inodes: { total: 0, free: 0 } },
+    ],
     taskLabels: () =>
       ids.map(id => ({
         'com.docker.swarm.task.id': id,
@@ -87,6 +91,15 @@ test('a worker reports its tasks by slot and not by id, and nothing of consensus
   }).refresh()
   assert.deepEqual(
     (await seriesOf(registry)).filter(line => !line.startsWith('shoal_host_')),
-    ['shoal_task_cpu_cores{service="web",slot="3"} 0.5', 'shoal_task_memory_bytes{service="web",slot="3"} 10'],
+    [
+      'shoal_task_disk_size_bytes{mountpoint="/ext4"} 1000',
+      'shoal_task_disk_size_bytes{mountpoint="/btrfs"} 2000',
+      'shoal_task_disk_free_bytes{mountpoint="/ext4"} 10',
+      'shoal_task_disk_free_bytes{mountpoint="/btrfs"} 20',
+      'shoal_task_disk_inodes{mountpoint="/ext4"} 50',
+      'shoal_task_disk_free_inodes{mountpoint="/ext4"} 5',
+      'shoal_task_cpu_cores{service="web",slot="3"} 0.5',
+      'shoal_task_memory_bytes{service="web",slot="3"} 10',
+    ],
   )
 })

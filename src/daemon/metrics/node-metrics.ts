@@ -2,12 +2,14 @@ import { Counter, Gauge, type Registry } from 'prom-client'
 import type { ProxyStats } from '../../../agent/haproxy/proxy-stats.ts'
 import type { ManagerStatusResponse } from '../../api/generated/control.ts'
 import type { NodeLoad } from '../../api/generated/load.ts'
+import type { TaskDisk } from '../task-disks/task-disk-watch.ts'
 import { GaugeSet } from './gauge-set.ts'
 
 export interface NodeSources {
   /** Undefined without a manager that responds. */
   readonly managerStatus: () => Promise<ManagerStatusResponse | undefined>
   readonly load: () => NodeLoad | undefined
+  readonly taskDisks: () => readonly TaskDisk[]
   /** Labels of the running containers. */
   readonly taskLabels: () => readonly Readonly<Record<string, string>>[]
 }
@@ -16,6 +18,10 @@ const GAUGES = {
   host_cpu_cores: ['CPU cores in use on this host'],
   host_memory_used_bytes: ['Memory of this host that is not available'],
   host_disk_used_ratio: ["Used share of the data root's file system"],
+  task_disk_size_bytes: ["Size of a file system that containers write to, other than the data root's", 'mountpoint'],
+  task_disk_free_bytes: ['Free space of such a file system, without what is reserved for root', 'mountpoint'],
+  task_disk_inodes: ['Inodes of such a file system, if it has a limit', 'mountpoint'],
+  task_disk_free_inodes: ['Free inodes of such a file system, if it has a limit', 'mountpoint'],
   task_cpu_cores: ["CPU cores in use by this node's tasks", 'service', 'slot'],
   task_memory_bytes: ["Memory of this node's tasks, without inactive page cache", 'service', 'slot'],
   raft_term: ['The election term that this manager knows'],
@@ -41,6 +47,18 @@ export class NodeMetrics {
     this.#gauges.clear()
     if (status !== undefined) this.#addRaft(status)
     if (load !== undefined) this.#addLoad(load)
+    for (const disk of this.#sources.taskDisks()) this.#addDisk(disk)
+  }
+
+  #addDisk({ mountPoint: mountpoint, bytes, inodes }: TaskDisk): void {
+    if (bytes.total > 0) {
+      this.#gauges.add('task_disk_size_bytes', { mountpoint }, bytes.total)
+      this.#gauges.add('task_disk_free_bytes', { mountpoint }, bytes.free)
+    }
+    if (inodes.total > 0) {
+      this.#gauges.add('task_disk_inodes', { mountpoint }, inodes.total)
+      this.#gauges.add('task_disk_free_inodes', { mountpoint }, inodes.free)
+    }
   }
 
   #addRaft(status: ManagerStatusResponse): void {

@@ -25,6 +25,7 @@ for (const [when, failures] of [
       agent: () => ({ state: { isConnected: true } }),
       engine: { containers: { list: async () => [] }, networks: {} },
       diskState: () => undefined,
+      taskDisks: { shortages: [] },
       clock: new FakeClock(),
     } as unknown as FeatureDeps)
     const reply = await routes[0]?.handler({ signal: new AbortController().signal } as never)

@@ -14,7 +14,7 @@ import type { FeatureApi, FeatureDeps } from '../feature.ts'
 import { deployerTroubles } from './deployer-troubles.ts'
 import { ownTroubles, restartLoops, type HostState } from './own-troubles.ts'
 
-type Deps = Pick<FeatureDeps, 'swarm' | 'control' | 'engine' | 'agent' | 'diskState' | 'clock'>
+type Deps = Pick<FeatureDeps, 'swarm' | 'control' | 'engine' | 'agent' | 'diskState' | 'taskDisks' | 'clock'>
 
 /** Serves the troubles: the cluster's on a manager, otherwise this host's. Their texts are safe for viewers. */
 export function troubles(deps: Deps): FeatureApi {
@@ -77,8 +77,9 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   const node = { type: 'node', id: swarm.state?.nodeId ?? '', name: hostname() }
   const ingressProblem = deps.agent()?.state.node?.description?.httpProblem
   const hidden = await engine.networks.hiddenPrograms?.().catch(() => undefined)
+  const [disk, taskDisks] = [deps.diskState(), deps.taskDisks.shortages]
   const found = [
-    ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, hidden, disconnection }, clock.nowMs()),
+    ...ownTroubles({ node, disk, taskDisks, ingressProblem, hidden, disconnection }, clock.nowMs()),
     ...(await restartLoops(engine.containers, clock.nowMs())),
   ]
   const isManager =

@@ -1,7 +1,7 @@
 /** Rules for troubles that both the leader and the hosts evaluate. A host without a manager finds its own troubles. */
 import { binarySize } from '../../../base/human-size.ts'
 import { INGRESS_OWNER, type PortConflict } from '../../engine/port-check.ts'
-import type { ResponseCount, TroubleSubject } from '../../generated/troubles.ts'
+import type { ResponseCount, TaskDiskShortage, TroubleSubject } from '../../generated/troubles.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
 import { safeError, sentence, someNames, type TroubleDraft } from './new-trouble.ts'
 import { programName } from './port-texts.ts'
@@ -31,6 +31,33 @@ export function diskTrouble(node: TroubleSubject, { level, reason, usage }: Disk
     figure: usage && `${usage.percent} % used, ${binarySize(usage.freeBytes, 3)} free`,
     cause: `${sentence(reason)} ${effect}`,
     remedy: `On ${node.name}, "shoal system df" shows Shoal's share, "du -xh" the rest. Free or add space.`,
+  }
+}
+
+/** Maximum number of disks beside the data root's that one node reports as short of space. */
+export const TASK_DISKS_MAX = 20
+
+/** The trouble of a disk that containers write to, other than the data root's. */
+export function taskDiskTrouble(node: TroubleSubject, disk: TaskDiskShortage): TroubleDraft {
+  const { mountPoint, users, isFull, isOfInodes, percent, free } = disk
+  const state = isOfInodes
+    ? isFull
+      ? 'has no inodes left'
+      : 'has few inodes left'
+    : isFull
+      ? 'is full'
+      : 'is nearly full'
+  const [show, remove] = isOfInodes ? ['du -x --inodes', 'Delete files'] : ['du -xh', 'Free space']
+  return {
+    kind: 'disk-full',
+    key: `${node.id || node.name}:${mountPoint}`,
+    subject: node,
+    isCritical: isFull,
+    tellAfterMs: 60_000,
+    title: `The disk at ${mountPoint} on ${node.name} ${state}`,
+    figure: `${percent} % used, ${isOfInodes ? free : binarySize(free, 3)} free`,
+    cause: `It is written to by ${someNames(users)}. Shoal does not clean this disk.`,
+    remedy: `On ${node.name}, "${show} ${mountPoint}" shows what fills it. ${remove} there, or enlarge the disk.`,
   }
 }
 

@@ -1,11 +1,11 @@
 import { statfs } from 'node:fs/promises'
+import type { DiskFigures } from '../../../../agent/kernel/kernel.ts'
 import type { DiskPressure } from '../../../api/generated/objects.ts'
 import type { DeletedData, DiskUsage } from '../../../api/generated/troubles.ts'
 import { Mutex } from '../../../base/async/mutex.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { DiskMarks } from '../../../daemon/config/disk-marks.ts'
-import type { DiskFigures } from '../../../daemon/disk-watch.ts'
 
 /** How much disk usage must grow before the next cleanup, if the last one did not reach the low watermark. */
 const GROWTH_BEFORE_CLEANUP_PERCENT = { min: 1, max: 5 }

@@ -217,8 +217,10 @@ test('the file of a stack that the stock CLI deployed plans no change, and deplo
 test('the nodes serve every metric that the Grafana dashboard names', async () => {
   const board = readFileSync('deploy/grafana/shoal.json', 'utf8')
   const queries = [...board.matchAll(/"(?:expr|query)": (".*")/g)].map(([, text = '']) => JSON.parse(text) as string)
-  // Words with an underscore, except functions and the label node_id.
-  const names = new Set(queries.flatMap(query => query.match(/\b(?!node_id\b)[a-z]+_\w+\b(?!\()/g) ?? []))
+  // Words with an underscore, except functions and the label node_id. The test task-disks has a second disk.
+  const names = new Set(
+    queries.flatMap(query => query.match(/\b(?!node_id\b|shoal_task_disk_)[a-z]+_\w+\b(?!\()/g) ?? []),
+  )
   assert.ok(names.size > 20)
   // Only a service that was updated has an update state.
   await lab.ok(LEADER, 'service', 'update', '-d', '--force', 'shop_app')

@@ -190,7 +190,8 @@ async function checkMetrics(host: number, count: number): Promise<void> {
     /^shoal_trouble_due\{id="crash-loop\/\w+",kind="crash-loop",severity="critical",subject="crash"\} 1/m,
   )
   assert.match(text, /^shoal_certificate_order_failures\{secret="certificate.secure.test"\} [3-9]/m)
-  for (const [name] of readFileSync('deploy/prometheus/shoal.rules.yml', 'utf8').matchAll(/\bshoal_\w+/g))
+  // The metrics of tasks' disks need a second disk, which long/disk-cleanup/task-disks has.
+  for (const [name] of readFileSync('deploy/prometheus/shoal.rules.yml', 'utf8').matchAll(/\bshoal_(?!task_disk_)\w+/g))
     assert.match(text, new RegExp(`^${name}[{ ]`, 'm'))
   await checkFormat(text)
 }
