@@ -488,6 +488,8 @@ export interface TaskRestart {
   readonly moveReason?: string
   /** No node has room for it beside the predecessor, whose place is reserved for it */
   readonly excludesPredecessor?: boolean
+  /** under `shoal up`: its predecessor did not end by a fault of its own */
+  readonly usesNoAttempt?: boolean
 }
 
 export interface Task {

@@ -9240,6 +9240,11 @@ export const SCHEMA = {
          "oneof": [
           "excludesPredecessor"
          ]
+        },
+        "_usesNoAttempt": {
+         "oneof": [
+          "usesNoAttempt"
+         ]
         }
        },
        "fields": {
@@ -9284,6 +9289,13 @@ export const SCHEMA = {
         "excludesPredecessor": {
          "type": "bool",
          "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usesNoAttempt": {
+         "type": "bool",
+         "id": 10,
          "options": {
           "proto3_optional": true
          }

@@ -167,7 +167,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
-    tests: `reboot:45 daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
+    tests: `reboot:45 power-failures:60
+      daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
       newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90`,
     related: 'upgrade/one-host',
   }),
