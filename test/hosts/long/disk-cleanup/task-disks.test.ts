@@ -24,7 +24,16 @@ test('disks that run out of bytes or inodes are troubles, beside a hung mount, a
     return stdout.trim()
   }
   const create = (name: string, ...mounts: readonly string[]): Promise<string> => {
-    const flags = ['-q', '--init', '--no-resolve-image', '--name', name, ...mounts.flatMap(each => ['--mount', each])]
+    const flags = [
+      '-q',
+      '--init',
+      '--no-resolve-image',
+      '--update-monitor',
+      '100ms',
+      '--name',
+      name,
+      ...mounts.flatMap(each => ['--mount', each]),
+    ]
     return lab.ok(1, 'service', 'create', ...flags, 'busybox', 'sleep', '900')
   }
   const untilTroubles = (...titles: readonly string[]): Promise<readonly TroubleJson[]> => {
@@ -61,8 +70,7 @@ test('disks that run out of bytes or inodes are troubles, beside a hung mount, a
   await eventually(
     'the silent mount is given up',
     WAIT_MS,
-    async () =>
-      /cannot read the free space.*no answer within/s.test(readFileSync(join(home, 'shoal.log'), 'utf8')) || undefined,
+    async () => /share: no answer within/.test(readFileSync(join(home, 'shoal.log'), 'utf8')) || undefined,
   )
   await create('web')
 
