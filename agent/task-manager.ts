@@ -1,5 +1,6 @@
 import { make } from '../src/api/codec/codec.ts'
 import type { Task, TaskState, TaskStatus } from '../src/api/generated/objects.ts'
+import { HOST_SHUTDOWN } from '../src/api/swarm/status-messages.ts'
 import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'
@@ -177,7 +178,7 @@ export class TaskManager implements AsyncDisposable {
     }
     try {
       await this.controller[op.action](step.signal, this.#clients())
-      await this.#advance(op.to.state, op.to.message, '')
+      await this.#advance(op.to.state, isStop && this.#isEnding ? HOST_SHUTDOWN : op.to.message, '')
     } catch (err) {
       if (step.signal.aborted) return
       if (hasCode(err, 'owner-stopped')) return await this.#advance('shutdown', messageOf(err), '')

@@ -11,7 +11,7 @@ import {
 import { besideTask } from './new-task.ts'
 import { isNodeDead } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
-import { shouldRestart } from './restart-policy.ts'
+import { shouldRestart, usesAttempt } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { youngest, type Slot } from './slots.ts'
 
@@ -88,7 +88,7 @@ export function relieve(plan: ServicePlan, task: Task): void {
     besideTask(
       task,
       { id: plan.createId(), service: templateFor(plan, task), cluster, nowMs, nodeId: '' },
-      { besideSinceMs: task.leavingSinceMs, waitForPredecessor },
+      { besideSinceMs: task.leavingSinceMs, waitForPredecessor, ...(!usesAttempt(task) && { usesNoAttempt: true }) },
     ),
   )
 }

@@ -1,6 +1,8 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { isComposeReplica } from '../../src/api/swarm/stack.ts'
+import { hostEndOf } from '../../src/api/swarm/status-messages.ts'
+import { hasEndedByItself, stateOf } from '../../src/api/swarm/task-state.ts'
 
 /**
  * Whether the restart policy of `task` asks for a replacement. The history is the slot's retained tasks: each
@@ -12,8 +14,16 @@ export function shouldRestart(task: Task, slotTasks: readonly Task[], options: {
   if (condition === 'none') return false
   const failureOnly = condition === 'on-failure' || options.isJob
   if (failureOnly && stateOf(task) === 'complete') return false
-  if (attemptsMax === 0) return true
+  if (attemptsMax === 0 || !usesAttempt(task)) return true
   return countRestarts(task, slotTasks, windowMs) < attemptsMax
+}
+
+/**
+ * Whether the task's replacement counts against the limit of attempts. Swarm counts every one. Compose counts only a
+ * program's own exits, so under `shoal up` a reboot, a lost node or a drain is free.
+ */
+export function usesAttempt(task: Task): boolean {
+  return !isComposeReplica(task) || (hasEndedByItself(task) && hostEndOf(task) === undefined)
 }
 
 /** Counts the restarts up to `task`; with a window, only those within it before the failure. */
@@ -33,5 +43,6 @@ function countRestarts(task: Task, slotTasks: readonly Task[], windowMs: number)
 }
 
 function isRestart({ restart }: Task): boolean {
-  return restart !== undefined && restart.predecessorId !== '' && !restart.byUpdate && restart.moveReason === undefined
+  if (restart === undefined || restart.predecessorId === '') return false
+  return !restart.byUpdate && restart.moveReason === undefined && restart.usesNoAttempt !== true
 }

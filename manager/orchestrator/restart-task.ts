@@ -12,7 +12,7 @@ import { hasLostOwner, mustFollowGroup } from './follow-group.ts'
 import { newTask, successorByUpdate } from './new-task.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
-import { shouldRestart } from './restart-policy.ts'
+import { shouldRestart, usesAttempt } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import type { StopReason } from './stop-gate.ts'
@@ -88,6 +88,7 @@ export function restartTask(plan: ServicePlan, slot: Slot, { task, reason, isSuc
           : reason !== 'ended' && !isNodeSilent,
         ...(isSuccessor && besideSinceMs !== undefined && { besideSinceMs }),
         ...(follows && { moveReason }),
+        ...(!usesAttempt(task) && { usesNoAttempt: true }),
       },
       ...(task.jobIteration !== undefined && { jobIteration: task.jobIteration }),
     }),

@@ -15,6 +15,7 @@ import { hasLackedDependency, mayAwaitDependency } from '../start-order/starting
 import {
   hasBrokenDown,
   isCrash,
+  isEndExcused,
   isStalled,
   passesAtMs,
   runsOnce,
@@ -75,7 +76,7 @@ export function hasPassed(plan: ServicePlan, task: Task): boolean {
 
 /** Whether the task speaks against its version: it has failed, is stuck, or ended during the update's delay. */
 export function hasFailed(plan: ServicePlan, task: Task): boolean {
-  if (task.isExcused === true) return false
+  if (isEndExcused(task)) return false
   if (!hasBrokenDown(task)) return task.verdict === 'failed' || isStuck(plan, task)
   if (awaitVerdict(plan, task) === 'failed') return true
   const isWatched = task.restart?.byUpdate === true && servedMs(task) <= watchMsOf(configOf(plan.service))

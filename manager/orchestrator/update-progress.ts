@@ -17,7 +17,7 @@ import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { configOf, watchMsOf } from '../../src/api/swarm/update-config.ts'
 import { failureOf, noProgress, plannedPause, taskEnded } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
-import { reportsSinceMs, servingSinceMs } from '../store/verdict.ts'
+import { isEndExcused, reportsSinceMs, servingSinceMs } from '../store/verdict.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { WaitingSlot } from './slot-steps.ts'
 import { currentTaskOf, hasOutdatedTask } from './slots.ts'
@@ -117,7 +117,7 @@ function failIfHopeless(plan: ServicePlan, { startedAtMs }: UpdateStatus, slots:
   const isRetry = (task: Task): boolean =>
     task.restart?.byUpdate === false && (task.meta?.createdAtMs ?? 0) >= startedAtMs && !plan.isDirty(task)
   const hasFailedAgain = (task: Task): boolean =>
-    hasEndedByItself(task) && task.isExcused !== true && isRetry(task) && !isAccepted(plan, task)
+    hasEndedByItself(task) && !isEndExcused(task) && isRetry(task) && !isAccepted(plan, task)
   const again = failureAction === 'continue' ? undefined : plan.tasks().findLast(hasFailedAgain)
   const hasNewTask = slots.some(slot => currentTaskOf(plan, slot) !== undefined)
   const failed = again ?? (hasNewTask ? undefined : slots.flatMap(slot => abandonedTaskOf(plan, slot) ?? [])[0])

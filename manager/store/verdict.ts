@@ -1,13 +1,13 @@
 /**
  * The one judge of a task. A task serves once its node reports it as running. It has passed when it has served for the
  * monitor period, and has failed if it ends or turns unhealthy before that. A stop by the cluster gives no verdict,
- * and neither does an exit while a dependency is starting.
+ * and neither does an exit while a dependency is starting, or under `shoal up` a reboot.
  */
 import type { Service, Task, TaskStatus, TaskVerdict } from '../../src/api/generated/objects.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
-import { isComposeService } from '../../src/api/swarm/stack.ts'
-import { exitIn } from '../../src/api/swarm/status-messages.ts'
+import { isComposeReplica, isComposeService } from '../../src/api/swarm/stack.ts'
+import { exitIn, hostEndOf } from '../../src/api/swarm/status-messages.ts'
 import {
   hasEndedByItself,
   hasFailedByItself,
@@ -30,10 +30,19 @@ type View = Pick<StoreView, 'get'>
 /** The stored verdict, or else the one that the task has earned by now. */
 export function verdictOf(view: View, service: Service, task: Task, nowMs: number): TaskVerdict {
   if (task.verdict !== undefined) return task.verdict
-  if (task.isExcused === true) return 'open'
+  if (isEndExcused(task)) return 'open'
   if (!hasBrokenDown(task)) return passesAtMs(view, service, task, nowMs) <= nowMs ? 'passed' : 'open'
   if (stateOf(task) === 'complete' && runsOnce(view, service, task)) return 'passed'
   return servedMs(task) > configOf(service).monitorMs ? 'passed' : 'failed'
+}
+
+/**
+ * Whether the task's end says nothing about its version, and its replacement is judged instead. In Swarm, a reboot
+ * does count against an update.
+ */
+export function isEndExcused(task: Task): boolean {
+  if (task.isExcused === true) return true
+  return isComposeReplica(task) && hostEndOf(task) !== undefined && task.spec?.restart?.condition !== 'none'
 }
 
 /** When the task passes if it goes on serving; Infinity if it does not serve. */
@@ -77,9 +86,12 @@ export function isStalled(task: Task): boolean {
   return task.status?.initializing === false && stateOf(task) === 'starting' && isTaskDesired(task)
 }
 
-/** Whether the task has failed, or has exited with 0 before it had passed although it is always restarted. */
+/**
+ * Whether the task has failed, or has exited with 0 before it had passed although it is always restarted. An end with
+ * its host is no crash.
+ */
 export function isCrash(service: Service, task: Task): boolean {
-  if (task.desiredState === 'remove') return false
+  if (task.desiredState === 'remove' || hostEndOf(task) !== undefined) return false
   if (stateOf(task) !== 'complete') return hasFailedByItself(task)
   const isRestarted = restartPolicyOf(task.spec?.restart).condition === 'any' && task.jobIteration === undefined
   return isRestarted && servedMs(task) <= configOf(service).monitorMs

@@ -5,6 +5,7 @@ import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { readPatchMark } from '../../src/api/swarm/labels/node-labels.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
+import { hostEndOf } from '../../src/api/swarm/status-messages.ts'
 import { isAtMost, isInitializing, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -12,7 +13,7 @@ import { hasFailed, lastEnded, startedMs } from './crash-history.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type DetectionContext } from './finding.ts'
 import { nodeOutageIds, MAINTENANCE_GRACE_MS } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
-import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
+import { explainFailure, taskDetails, whyNotRestarted, type Explanation } from './task-failure.ts'
 import { serviceOutageIds } from './task-findings.ts'
 import type { ServiceTaskSummary } from './task-summary.ts'
 
@@ -87,10 +88,15 @@ function onNode(view: StoreView, { nodeId }: Task): string {
 }
 
 function explainEnd(view: StoreView, name: string, task: Task, serving: number): Explanation {
-  const { condition } = restartPolicyOf(task.spec?.restart)
+  const { condition, attemptsMax } = restartPolicyOf(task.spec?.restart)
   const isComplete = stateOf(task) === 'complete'
   if (hasFailed(task) || (isComplete && condition === 'any')) return explainFailure(view, task)
-  const end = isComplete ? 'exited with status 0' : 'was stopped'
+  const end = isComplete ? 'exited with status 0' : `was ${hostEndOf(task) ?? 'stopped'}`
+  if (!isComplete && condition !== 'none' && attemptsMax > 0)
+    return {
+      cause: `A task${onNode(view, task)} ${end}. ${whyNotRestarted(task)} ${taskDetails(task)}`,
+      remedy: `Start it again, without that limit: "shoal service update --force --restart-max-attempts 0 ${name}".`,
+    }
   // `shoal up` starts a service again only if none of its tasks runs.
   const orUp = serving === 0 ? '"shoal up", or ' : ''
   return {

@@ -1,8 +1,9 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { killCauseIn, killReasonIn, killRemedy } from '../../src/api/swarm/trouble/memory-kill.ts'
-import { exitIn } from '../../src/api/swarm/status-messages.ts'
-import { isOutOfMemory, stateOf } from '../../src/api/swarm/task-state.ts'
+import { exitIn, hostEndOf } from '../../src/api/swarm/status-messages.ts'
+import { hasEndedByItself, isOutOfMemory, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
 
@@ -27,6 +28,14 @@ export function explainFailure(view: StoreView, task: Task, which = 'Its last ta
   return { cause: `${cause} ${taskDetails(task)}`, remedy }
 }
 
+/** Says why the restart policy leaves the slot of a failed or stopped task empty. */
+export function whyNotRestarted(task: Task): string {
+  if (restartPolicyOf(task.spec?.restart).condition === 'none') return 'Its restart policy allows no restart.'
+  const isOwnFault = hasEndedByItself(task) && hostEndOf(task) === undefined
+  const rule = isOwnFault ? '' : ': as in Swarm, each reboot, drain or lost node uses one'
+  return `Its restart policy allows no further attempt${rule}.`
+}
+
 /** Describes a task's health check output and its image, with a short digest because versions may share a tag. */
 export function taskDetails({ status, spec }: Task): string {
   const health = status?.healthOutput === undefined ? '' : `The health check printed: "${status.healthOutput}". `
@@ -40,6 +49,12 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
   const error = task.status?.err ?? ''
   const { status, isUnhealthy = false } = exitIn(error) ?? {}
   const logs = `See why in "shoal service logs ${service}".`
+  const hostEnd = hostEndOf(task)
+  if (hostEnd !== undefined)
+    return {
+      cause: `${who} was ${hostEnd}, and did not fail by itself.`,
+      remedy: 'Check that it has left no work half done.',
+    }
   if (stateOf(task) === 'complete')
     return {
       cause: `${who} ended at once with exit status 0.`,

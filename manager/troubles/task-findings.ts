@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import {
@@ -27,7 +26,7 @@ import {
 } from './finding.ts'
 import { nodeOutageIds } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
-import { explainFailure } from './task-failure.ts'
+import { explainFailure, whyNotRestarted } from './task-failure.ts'
 import { dueMs, hasSucceededBefore, isOfCurrentRun, type ServiceTaskSummary } from './task-summary.ts'
 import { updateTroubleIds } from './update-findings.ts'
 
@@ -112,7 +111,6 @@ function stoppedTaskFindings(context: DetectionContext, summary: ServiceTaskSumm
   const subject = serviceSubject(service)
   const { cause, remedy } = explainFailure(context.view, last)
   const { serving, figure } = countReplicas(context, summary)
-  const { condition } = restartPolicyOf(last.spec?.restart)
   return [
     {
       kind: 'tasks-stopped',
@@ -126,7 +124,7 @@ function stoppedTaskFindings(context: DetectionContext, summary: ServiceTaskSumm
       taskId: last.id,
       title: `Service ${subject.name} has lost ${counted(abandoned.length, 'task')} for good`,
       figure,
-      cause: `${cause} Its restart policy allows ${condition === 'none' ? 'no restart' : 'no further attempt'}.`,
+      cause: `${cause} ${whyNotRestarted(last)}`,
       remedy: `${remedy} Then start it again: "shoal service update --force ${subject.name}".`,
     },
   ]

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Node, OutcomeState, StoreObject, Volume } from '../../src/api/generated/objects.ts'
+import type { Node, OutcomeState, StoreObject, TaskStatus, Volume } from '../../src/api/generated/objects.ts'
 import type { MemoryKill, Trouble } from '../../src/api/generated/troubles.ts'
 import { PATCH_LABEL, patchLabel } from '../../src/api/swarm/labels/node-labels.ts'
+import { HOST_FAILURE, HOST_SHUTDOWN, nonZeroExit } from '../../src/api/swarm/status-messages.ts'
 import { managerFeatures } from '../../src/features/manager.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
@@ -533,4 +534,33 @@ test('a full disk of tasks is a trouble of its own, and explains only the ends o
   assert.match(troubles[0]?.cause ?? '', /^It is written to by db, export\. .* Services that fail there: db /)
   shortages.length = 0
   assert.doesNotMatch((await after(6)).join(), /disk/)
+})
+
+test('a task that its host has ended is no crash, and a spent limit of attempts names the reboot', async () => {
+  const troublesAfter = async (attemptsMax: number, ...ends: readonly Draft<TaskStatus>[]): Promise<string> => {
+    const spec = { restart: { condition: 'on-failure', attemptsMax }, container: { image: 'app' } } as const
+    const tasks = ends.map((end, at): Draft<StoreObject> => {
+      const status = { ...end, appliedAtMs: START_MS - 20_000 * (ends.length - at) }
+      return { task: { id: `t${at}`, serviceId: 'web', slot: 1, nodeId: 'a', desiredState: 'shutdown', spec, status } }
+    })
+    const web = { service: { id: 'web', spec: { ...service('web').service?.spec, task: spec } } }
+    const next = { id: 'next', serviceId: 'web', slot: 1, desiredState: 'running', spec } as const
+    const running = attemptsMax === 0 ? [{ task: { ...next, status: { state: 'running' } } } as const] : []
+    await using world = await watching([node('a'), web, ...tasks, ...running])
+    await world.after(attemptsMax === 0 ? 1_000 : MINUTE_MS)
+    return world.state.list.troubles.map(({ kind, cause }) => `${kind}: ${cause}`).join()
+  }
+  const crash = { state: 'failed', err: nonZeroExit(255, '') } as const
+  const cut = { state: 'failed', err: nonZeroExit(255, HOST_FAILURE) } as const
+  assert.match(await troublesAfter(0, crash, crash, crash), /^crash-loop: .* exit status 255/)
+  assert.equal(await troublesAfter(0, cut, cut, cut), '')
+  const rule = 'Its restart policy allows no further attempt: as in Swarm, each reboot, drain or lost node uses one.'
+  assert.equal(
+    await troublesAfter(2, cut),
+    `tasks-stopped: Its last task, on a, was ${HOST_FAILURE}, and did not fail by itself. Image: app. ${rule}`,
+  )
+  assert.equal(
+    await troublesAfter(2, { state: 'shutdown', message: HOST_SHUTDOWN }),
+    `replicas-missing: A task on a was ${HOST_SHUTDOWN}. ${rule} Image: app.`,
+  )
 })

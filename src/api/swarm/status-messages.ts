@@ -29,6 +29,15 @@ export const UNHEALTHY = 'dockerexec: unhealthy container'
 /** The status message of a sidecar's task that its node has shut down, and that is to be replaced. */
 export const OWNER_STOPPED = 'the container whose namespace it shared has stopped'
 
+/** The end of a task's error or status message if its host went down in order, and if it did not. */
+export const HOST_SHUTDOWN = 'stopped by a shutdown of its host'
+export const HOST_FAILURE = 'stopped by a power failure or reset of its host'
+
+/** Which of the two has ended the task; undefined if neither has. */
+export function hostEndOf({ status }: Pick<Task, 'status'>): string | undefined {
+  return [HOST_SHUTDOWN, HOST_FAILURE].find(text => status?.err.endsWith(text) || status?.message === text)
+}
+
 export function nonZeroExit(exitCode: number, cause: string): string {
   return `task: non-zero exit (${exitCode})${cause === '' ? '' : `: ${cause}`}`
 }

@@ -23,6 +23,8 @@ export class Container {
   readonly behaviour: Behaviour
   state: 'created' | ContainerEvent = 'created'
   exitCode = 0
+  /** The cause of its exit, as the engine records it. */
+  error = ''
   #healthyAtMs: number | undefined
   #servedUntilMs: number | undefined
   readonly #world: World
@@ -81,9 +83,10 @@ export class Container {
     this.#after(stopMs, () => this.exit(143))
   }
 
-  exit(exitCode: number): void {
+  exit(exitCode: number, error = ''): void {
     if (!this.isRunning) return
     this.exitCode = exitCode
+    this.error = error
     this.#cancelTimers()
     this.#become('exited')
   }

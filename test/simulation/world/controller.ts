@@ -75,13 +75,13 @@ export class SimController implements Controller {
     if (container.state === 'healthy' && this.#hasClients) await clients.settled('reachable', signal)
     else if (container.state === 'unhealthy') await this.#failUnhealthy(container)
     else if (container.state === 'exited' && hasCheck && container.exitCode !== 0)
-      throw taskExit(container.exitCode, '')
+      throw taskExit(container.exitCode, container.error)
   }
 
   async wait(signal: AbortSignal): Promise<void> {
     const container = this.#require()
     await this.#until(() => !container.isRunning, signal)
-    if (container.exitCode !== 0) throw taskExit(container.exitCode, '')
+    if (container.exitCode !== 0) throw taskExit(container.exitCode, container.error)
   }
 
   async shutdown(signal: AbortSignal, clients: TaskClients): Promise<void> {

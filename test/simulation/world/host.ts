@@ -1,6 +1,7 @@
 import { Agent, type AgentEvents } from '../../../agent/agent.ts'
 import type { Controller } from '../../../agent/exec/controller.ts'
 import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
+import { HOST_FAILURE } from '../../../src/api/swarm/status-messages.ts'
 import type { Node } from '../../../src/api/generated/objects.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
@@ -107,7 +108,7 @@ export class Host {
     this.hasOverlays = false
     const ended = [this.killDaemon(), this.manager.crash()]
     this.#disk.crash()
-    for (const container of this.containers.values()) container.exit(255)
+    for (const container of this.containers.values()) container.exit(255, HOST_FAILURE)
     for (const observer of this.#world.observers) observer.onPowerCut?.(this)
     await Promise.all(ended)
   }

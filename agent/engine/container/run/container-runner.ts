@@ -1,3 +1,4 @@
+import { HOST_FAILURE, HOST_SHUTDOWN } from '../../../../src/api/swarm/status-messages.ts'
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { messageOf } from '../../../../src/base/errors.ts'
@@ -130,7 +131,7 @@ export class ContainerRunner {
         status: comesBack ? 'restarting' : 'exited',
         pid: 0,
         exitCode: exit.code,
-        error: errorOf(exit, withMachine && isTask(container.record)),
+        error: errorOf(exit, container.record, withMachine),
         finishedAt: isoTime(endMs),
         ...(withMachine ? { endedWithMachine: true } : {}),
         ...health,
@@ -206,8 +207,13 @@ function eventAttributes(record: ContainerRecord): Readonly<Record<string, strin
   return { ...record.config.Labels, image: record.config.Image ?? '', name: record.name }
 }
 
-/** A server exits with 0 when the host stops it, so its task needs the error to be restarted. */
-function errorOf({ lost, unwatched }: ExitStatus, isStoppedTask: boolean): string {
+/**
+ * A task's error says that its host has ended it: a server exits with 0 then and must still be restarted, and the
+ * managers must not take the end for a crash. Other containers get no such error, as in dockerd.
+ */
+function errorOf({ lost, unwatched }: ExitStatus, record: ContainerRecord, withMachine: boolean): string {
   if (lost === true && unwatched !== true) return 'the container monitor went away'
-  return isStoppedTask ? 'stopped by a shutdown of its host' : ''
+  if (!isTask(record)) return ''
+  if (lost === true) return HOST_FAILURE
+  return withMachine ? HOST_SHUTDOWN : ''
 }

@@ -323,6 +323,8 @@ test(
       }),
       ['Running Running', 'Shutdown Shutdown'],
     )
+    const stopped = await lab.ok(1, 'service', 'ps', '-q', '--filter', 'desired-state=shutdown', 'web')
+    assert.equal(await lab.ok(1, 'inspect', '-f', '{{.Status.Message}}', stopped), 'stopped by a shutdown of its host')
     await lab.ok(1, 'swarm', 'leave', '--force')
   },
 )
