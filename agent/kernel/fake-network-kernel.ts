@@ -103,12 +103,16 @@ export class FakeNetworkKernel implements NetworkKernel {
     neighbours: (): readonly NeighbourInfo[] => [],
   }
 
+  /** Decides for each echo request whether it is lost on the way. */
+  isEchoLost = (_address: string): boolean => false
+
   /** Echoes, answered by the hosts in `answering`. */
   readonly echoes: Echoes = {
     open: (_, heard) => ({
       ask: (from, { packetBytes, ...echo }) => {
         const longest = this.answering.get(from) ?? 0
-        if (packetBytes <= longest) queueMicrotask(() => heard({ ...echo, from, isAnswer: true }))
+        if (packetBytes <= longest && !this.isEchoLost(from))
+          queueMicrotask(() => heard({ ...echo, from, isAnswer: true }))
         return true
       },
       [Symbol.dispose]: () => {},

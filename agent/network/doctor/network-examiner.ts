@@ -28,7 +28,7 @@ import { KernelRules } from './kernel-rules.ts'
 import { hostsUp, networkPaths } from './network-paths.ts'
 import { staleServices, tableFault } from './overlay-faults.ts'
 import { nameFaults } from './probe-names.ts'
-import { probePort } from './probe-ports.ts'
+import { probeDespiteLoss, probePort } from './probe-ports.ts'
 
 const MANAGER_PORT = 2377
 /** Time for changes in the managers' tables to reach this node, where they may queue behind container starts. */
@@ -208,7 +208,7 @@ export class NetworkExaminer {
     const closed = await Promise.all(
       addresses.map(async Address => {
         const { host, port } = splitAddress(Address)
-        const Reason = await probePort(host, port, this.#deps.clock)
+        const Reason = await probeDespiteLoss(() => probePort(host, port, this.#deps.clock))
         return Reason === 'open' ? [] : [{ Address, Reason }]
       }),
     )

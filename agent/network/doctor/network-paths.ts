@@ -1,12 +1,14 @@
-import type { ExaminedNetwork, NetworkPaths } from '../../../src/api/engine/network-examination.ts'
+import type { ExaminedNetwork, LostPath, NetworkPaths } from '../../../src/api/engine/network-examination.ts'
 import { withoutMask } from '../../../src/base/ip-address.ts'
+import type { NetnsPath } from '../../kernel/netns.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
 import { isolationOf } from '../overlay/isolation.ts'
 import { fittingMtu } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
+import { measureLoss } from './measure-loss.ts'
 import { probePaths, SMALL_BYTES, type ProbeDeps } from './probe-paths.ts'
-import { probeClosedPort } from './probe-ports.ts'
+import { probeClosedPort, probeDespiteLoss } from './probe-ports.ts'
 
 /** Number of nodes to test if the request names none. */
 const CHOSEN_MAX = 8
@@ -20,7 +22,7 @@ export async function networkPaths(
   { Nodes, Tasks = [] }: ExaminedNetwork,
   signal: AbortSignal,
 ): Promise<readonly NetworkPaths[]> {
-  const { kernel, clock } = deps
+  const { kernel } = deps
   if (!kernel.netns.exists(netns)) return []
   const hosts = new Map(
     table.nodes.flatMap(node => {
@@ -49,10 +51,11 @@ export async function networkPaths(
     unreachable.flatMap(address => hosts.get(address) ?? []),
     signal,
   )
-  const answers = await Promise.all(
-    nodes
-      .filter(address => !unreachable.includes(address))
-      .map(async Address => ({ Address, answer: await probeClosedPort(kernel.sockets, netns, Address, clock) })),
+  const impaired = await impairedPaths(
+    deps,
+    netns,
+    nodes.filter(address => !unreachable.includes(address)),
+    signal,
   )
   return [
     {
@@ -62,13 +65,32 @@ export async function networkPaths(
           const Host = hosts.get(path.Address)
           return Host === undefined ? path : { ...path, Host, IsHostUp: path.Kind !== 'all' || up.has(Host) }
         }),
-        ...answers.flatMap(({ Address, answer }) =>
-          answer === 'silent' ? [{ Address, Kind: 'tcp' as const, Host: hosts.get(Address) ?? '' }] : [],
-        ),
+        ...impaired.map(path => ({ ...path, Host: hosts.get(path.Address) ?? '' })),
       ],
       Heard: heard.filter(address => hosts.has(address)),
       WrongChecksums: kernel.netns.wrongChecksums(netns) - wrongChecksumsBefore,
     },
+  ]
+}
+
+/** Of the nodes that answer pings, those that lose some, and those that do not answer TCP. */
+async function impairedPaths(
+  deps: Deps,
+  netns: NetnsPath,
+  addresses: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly LostPath[]> {
+  const probeTcp = async (Address: string): Promise<readonly LostPath[]> => {
+    const answer = await probeDespiteLoss(() => probeClosedPort(deps.kernel.sockets, netns, Address, deps.clock))
+    return answer === 'silent' ? [{ Address, Kind: 'tcp' }] : []
+  }
+  const [losses, withoutTcp] = await Promise.all([
+    measureLoss(deps, netns, addresses, signal),
+    Promise.all(addresses.map(probeTcp)),
+  ])
+  return [
+    ...[...losses].map(([Address, LossPercent]): LostPath => ({ Address, Kind: 'some', LossPercent })),
+    ...withoutTcp.flat(),
   ]
 }
 

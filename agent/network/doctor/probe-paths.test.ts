@@ -1,14 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { randomInt } from '../../../src/base/random.ts'
 import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { FakeNetworkKernel } from '../../kernel/fake-network-kernel.ts'
 import { probePaths, type ProbeResult } from './probe-paths.ts'
 
 /** @param answering address -> the longest packet that passes */
-async function probe(answering: Readonly<Record<string, number>>): Promise<{ readonly tookMs: number } & ProbeResult> {
+async function probe(
+  answering: Readonly<Record<string, number>>,
+  lossPercent = 0,
+): Promise<{ readonly tookMs: number } & ProbeResult> {
   const [kernel, clock] = [new FakeNetworkKernel(), new FakeClock()]
   for (const [address, bytes] of Object.entries(answering)) kernel.answering.set(address, bytes)
+  const dice = new SeededRandom(2)
+  kernel.isEchoLost = () => randomInt(dice, 100) < lossPercent
   const startMs = clock.monotonicMs()
   let probed: ProbeResult | undefined
   const probing = probePaths(
@@ -37,4 +43,9 @@ test('the path probe reports silent addresses and small MTUs within three second
     { Address: '10.0.0.3', Kind: 'large', PassedBytes: 1230, WantedBytes: 1450 },
   ])
   assert.ok(tookMs < 3000, `${tookMs} ms`)
+})
+
+test('paths that lose two packets in five look neither blocked nor narrow', async () => {
+  const answering = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`10.0.0.${at + 1}`, 1450]))
+  assert.deepEqual((await probe(answering, 40)).lost, [])
 })

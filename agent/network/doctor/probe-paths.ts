@@ -7,6 +7,8 @@ import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 
 /** Intervals at which addresses without an answer are probed again. */
 const ROUNDS_MS = [200, 300, 400, 600]
+/** Copies of each repeated probe, so that a path that loses packets does not look blocked or narrow. */
+const COPIES = 4
 /** Size of an echo request that fits any path. */
 export const SMALL_BYTES = 84
 /** Common path MTUs, less the 50 bytes of a VXLAN header: tried when full-size packets do not arrive. */
@@ -67,13 +69,15 @@ export async function probePaths(
       signal.throwIfAborted()
     }
   }
-  for (const pauseMs of ROUNDS_MS) {
-    for (const bytes of [SMALL_BYTES, fullBytes])
-      await sendEchoRequests(socket, { clock, id, bytes, addresses: unanswered(bytes) })
+  for (const [round, pauseMs] of ROUNDS_MS.entries()) {
+    for (const bytes of [SMALL_BYTES, fullBytes]) {
+      const copies = unanswered(bytes).flatMap(address => Array<string>(round === 0 ? 1 : COPIES).fill(address))
+      await sendEchoRequests(socket, { clock, id, bytes, addresses: copies })
+    }
     await wait(pauseMs)
     if (isDone()) return { lost: [], heard: [...heard] }
   }
-  const dead = unanswered(SMALL_BYTES)
+  const dead = unanswered(SMALL_BYTES).filter(address => !answered.has(`${address} ${fullBytes}`))
   const mtuLimited = unanswered(fullBytes).filter(address => !dead.includes(address))
   const sizes = SIZES.filter(bytes => bytes < fullBytes)
   for (let round = 0; round < 2 && mtuLimited.length > 0; round++) {

@@ -6,6 +6,8 @@ import type { NetnsPath } from '../../kernel/netns.ts'
 
 /** Covers a second SYN, which the kernel sends after one second. */
 const CONNECT_TIMEOUT_MS = 1800
+/** Connections that are tried at once after a silent one. */
+const RETRIES = 4
 /** Closed port (discard) in every overlay sandbox: its kernel refuses connections. */
 const CLOSED_PORT = 9
 
@@ -30,6 +32,14 @@ export async function probeClosedPort(
     return 'silent'
   }
   return answerOf(new Socket({ fd }), clock)
+}
+
+/** Repeats a silent probe, so that a few lost packets do not look like a blocked port. */
+export async function probeDespiteLoss(probe: () => Promise<PortAnswer>): Promise<PortAnswer> {
+  const first = await probe()
+  if (first !== 'silent') return first
+  const answers = await Promise.all(Array.from({ length: RETRIES }, probe))
+  return answers.find(answer => answer !== 'silent') ?? 'silent'
 }
 
 function answerOf(socket: Socket, clock: Clock): Promise<PortAnswer> {

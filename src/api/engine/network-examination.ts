@@ -58,14 +58,19 @@ export interface NetworkPaths {
 
 export interface LostPath {
   readonly Address: string
-  /** `all`: no reply. `large`: no reply to full-size packets. `tcp`: replies to ICMP, but not to TCP. */
-  readonly Kind: 'all' | 'large' | 'tcp'
+  /**
+   * `all`: no reply. `some`: a share of small packets is lost. `large`: no reply to full-size packets. `tcp`: replies
+   * to ICMP, but not to TCP.
+   */
+  readonly Kind: 'all' | 'some' | 'large' | 'tcp'
   /** IP of the address's node, and whether it responds outside the tunnel. Absent for a task's address. */
   readonly Host?: string
   readonly IsHostUp?: boolean
   /** Only for `large`: size of the largest packet that got a reply, and of the full-size one. */
   readonly PassedBytes?: number
   readonly WantedBytes?: number
+  /** Only for `some`: the share of echo requests without a reply. */
+  readonly LossPercent?: number
 }
 
 export interface FirewallDrop {
@@ -86,8 +91,10 @@ export const FAULT_CODES = [
   'same-data-address',
   'path-blocked',
   'tunnel-broken',
+  'packets-lost',
   'path-narrow',
   'checksums-wrong',
+  'tcp-blocked',
   'setting-off',
   'firewall-drops',
   'rules-differ',

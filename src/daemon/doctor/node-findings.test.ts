@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../api/codec/codec.ts'
 import type { LostPath, NetworkExamination, NetworkFault } from '../../api/engine/network-examination.ts'
-import { nodeFindings, storeFindings } from './node-findings.ts'
+import { nodeFindings, storeFindings, worstFirst } from './node-findings.ts'
+import { ownFindings } from './own-findings.ts'
 import { pathFindings, type ExaminedPaths } from './path-findings.ts'
 import { partnersOf } from './plan-examination.ts'
 
@@ -72,6 +73,31 @@ test('wrong checksums are attributed to the sending node', () => {
   )
   assert.equal(found.length, 1)
   assert.match(found.join(), /^checksums-wrong h2: its TCP packets reach h1 and h3 with wrong checksums/)
+})
+
+test('TCP that fails without a wrong checksum is not blamed on checksums', () => {
+  const lost: readonly LostPath[] = [{ Address: '10.0.0.2', Kind: 'tcp', Host: '10.9.0.2' }]
+  assert.deepEqual(problems(network({ lost }, {})), [
+    'tcp-blocked h1: TCP does not pass between it and h2, while pings do; the probes show no cause',
+  ])
+  assert.doesNotMatch(JSON.stringify(ownFindings(examined({ lost }), 'h1')), /checksum/)
+})
+
+test('measured loss is one finding, and explains the other probes that failed on its path, also of older nodes', () => {
+  const some = (LossPercent: number): LostPath => ({ Address: '10.0.0.2', Kind: 'some', LossPercent, Host: '10.9.0.2' })
+  const failed = (Address: string): readonly LostPath[] =>
+    (['all', 'large', 'tcp'] as const).map(Kind => ({ Address, Kind, Host: '10.9.0.2', IsHostUp: true }))
+  const lossy = (percent: number): ExaminedPaths =>
+    network({ lost: [some(percent), ...failed('10.0.0.2')] }, { lost: [...failed('10.0.0.1'), ...all(99)] })
+  assert.deepEqual(problems(lossy(25)), [
+    'packets-lost h1: about 25 % of the pings between it and h2 are lost: connections stall',
+  ])
+  assert.equal(worstFirst([lossy(25), lossy(21)].flatMap(pathFindings)).length, 1)
+  const own = ownFindings(examined({ lost: [some(25), ...failed('10.0.0.2')] }), 'h1')
+  assert.deepEqual(
+    own.map(({ Code }) => Code),
+    ['packets-lost'],
+  )
 })
 
 test('a task is reported as cut off only if its own node reaches it', () => {

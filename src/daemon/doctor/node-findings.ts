@@ -155,7 +155,9 @@ export function worstFirst(findings: readonly NetworkFinding[]): readonly Networ
   const unique = new Map<string, NetworkFinding>()
   for (const finding of findings) {
     const { Code, Nodes, Problem } = finding
-    const key = `${Code} ${Nodes.join()} ${Code === 'path-narrow' ? Problem.replace(/\d+/, '') : Problem}`
+    // Each network measures its own figure for the same fault.
+    const hasFigure = Code === 'path-narrow' || Code === 'packets-lost'
+    const key = `${Code} ${Nodes.join()} ${hasFigure ? Problem.replace(/\d+/, '') : Problem}`
     const known = unique.get(key)
     const keepsEarlier = known !== undefined && known.Problem.localeCompare(Problem, 'en', { numeric: true }) < 0
     unique.set(key, known === undefined ? finding : { ...(keepsEarlier ? known : finding), Network: '' })

@@ -7,7 +7,7 @@ import { listed } from './path-findings.ts'
  */
 export function ownFindings(examination: NetworkExamination, name: string): readonly NetworkFinding[] {
   const { Faults, ClosedManagers, Networks } = examination
-  // The hosts to which probes were lost: `all` of them, only `large` packets, or only `tcp`.
+  // The hosts to which probes were lost: `all` of them, `some`, only `large` packets, or only `tcp`.
   const hosts = (kind: LostPath['Kind']): readonly string[] => [
     ...new Set(
       Networks.flatMap(({ Lost }) =>
@@ -18,7 +18,10 @@ export function ownFindings(examination: NetworkExamination, name: string): read
     ),
   ]
   const blockedManagers = ClosedManagers.filter(({ Reason, IsHostUp }) => Reason === 'silent' && IsHostUp)
-  const [blocked, lowMtu, withoutTcp] = [hosts('all'), hosts('large'), hosts('tcp')]
+  const lossy = hosts('some')
+  // On a path that loses packets, any other probe may have failed by chance.
+  const steady = (kind: LostPath['Kind']): readonly string[] => hosts(kind).filter(host => !lossy.includes(host))
+  const [blocked, lowMtu, withoutTcp] = [steady('all'), steady('large'), steady('tcp')]
   const isExplained = Faults.some(({ Explains = [] }) => Explains.length > 0)
   const finding = (Code: NetworkFinding['Code'], Problem: string, Remedy: string): NetworkFinding => ({
     Code,
@@ -46,6 +49,15 @@ export function ownFindings(examination: NetworkExamination, name: string): read
             "open the swarm's data path port (4789/udp unless it says otherwise) between them, in both directions",
           ),
         ]),
+    ...(lossy.length === 0
+      ? []
+      : [
+          finding(
+            'packets-lost',
+            `some packets between containers here and on ${listed(lossy)} are lost`,
+            'shoal network doctor on a manager says how many, and mtr to that host shows where',
+          ),
+        ]),
     ...(lowMtu.length === 0
       ? []
       : [
@@ -59,9 +71,9 @@ export function ownFindings(examination: NetworkExamination, name: string): read
       ? []
       : [
           finding(
-            'checksums-wrong',
+            Networks.some(({ WrongChecksums }) => WrongChecksums > 0) ? 'checksums-wrong' : 'tcp-blocked',
             `TCP does not pass between containers here and on ${listed(withoutTcp)}, while pings do`,
-            'shoal network doctor on a manager says which node sends wrong checksums',
+            'shoal network doctor on a manager compares what both ends have seen',
           ),
         ]),
     ...Faults.map(({ Code, Network = '', Problem, Remedy }) => ({ Code, Nodes: [name], Network, Problem, Remedy })),

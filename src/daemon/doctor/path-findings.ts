@@ -31,12 +31,12 @@ export interface ExaminedPaths {
 
 /** Findings from the probes between nodes, except those that the nodes' own faults explain. Pure. */
 export function pathFindings(network: ExaminedPaths): readonly NetworkFinding[] {
-  return [...blockedPathFindings(network), ...mtuFindings(network), ...wrongChecksums(network), ...cutOffTasks(network)]
+  return [blockedPathFindings, lossFindings, mtuFindings, tcpFindings, cutOffTasks].flatMap(find => find(network))
 }
 
 /**
- * This node's lost probes of one kind: `all` if an address answered nothing, `large` if only large packets were lost,
- * `tcp` if only TCP was.
+ * This node's lost probes of one kind: `all` if an address answered nothing, `some` if it answered a part, `large` if
+ * only large packets were lost, `tcp` if only TCP was.
  */
 function lostBy(network: ExaminedPaths, node: ExaminedNode, kind: LostPath['Kind']): readonly LostPath[] {
   return (node.examination.Networks.find(({ ID }) => ID === network.id)?.Lost ?? []).filter(({ Kind }) => Kind === kind)
@@ -46,17 +46,25 @@ function heardBy(network: ExaminedPaths, node: ExaminedNode): readonly string[] 
   return node.examination.Networks.find(({ ID }) => ID === network.id)?.Heard ?? []
 }
 
-/** Broken paths of this kind that the nodes' own faults do not explain. */
+/** Broken paths of this kind that neither the nodes' own faults nor a measured loss of packets explain. */
 function brokenPaths(network: ExaminedPaths, kind: LostPath['Kind']): readonly BrokenPath<ExaminedNode>[] {
   const byAddress = new Map(network.nodes.map(node => [node.address, node]))
   return network.nodes.flatMap(from =>
     lostBy(network, from, kind).flatMap(({ Address }) => {
       const to = byAddress.get(Address)
-      return to === undefined || isExplained(network, from, to.address) || isExplained(network, to, from.address)
-        ? []
-        : [{ from, to }]
+      if (to === undefined || (kind !== 'some' && isLossy(network, from, to))) return []
+      return isExplained(network, from, to.address) || isExplained(network, to, from.address) ? [] : [{ from, to }]
     }),
   )
+}
+
+/** Whether either node has measured a loss of packets to the other. Any probe between them may then fail by chance. */
+function isLossy(network: ExaminedPaths, one: ExaminedNode, other: ExaminedNode): boolean {
+  return lossPercent(network, { from: one, to: other }) + lossPercent(network, { from: other, to: one }) > 0
+}
+
+function lossPercent(network: ExaminedPaths, { from, to }: BrokenPath<ExaminedNode>): number {
+  return lostBy(network, from, 'some').find(({ Address }) => Address === to.address)?.LossPercent ?? 0
 }
 
 function isExplained({ name }: ExaminedPaths, { examination }: ExaminedNode, address: string): boolean {
@@ -118,10 +126,27 @@ function natRemedy({ tunnelPort, isEncrypted }: ExaminedPaths, node: ExaminedNod
   )
 }
 
+/** Sorts by name, so that of two equally suspect nodes the same one is blamed on every network. */
+function byName(breaks: readonly BrokenPath<ExaminedNode>[]): readonly BrokenPath<ExaminedNode>[] {
+  return breaks.toSorted((a, b) => a.from.name.localeCompare(b.from.name))
+}
+
+/** The probes show how much is lost, but not where or why, so the remedy says how to find that out. */
+function lossFindings(network: ExaminedPaths): readonly NetworkFinding[] {
+  return groupByFaultyNode(byName(brokenPaths(network, 'some')), () => 1).map(({ node, breaks }) => {
+    const percent = Math.round(breaks.reduce((sum, each) => sum + lossPercent(network, each), 0) / breaks.length)
+    const partners = others(breaks, node)
+    return finding('packets-lost', node, network, {
+      Problem: `about ${percent} % of the pings between it and ${names(partners)} are lost: connections stall`,
+      Remedy:
+        `find where: on ${node.name}, mtr ${partners[0]?.dataAddress || 'ADDRESS'} shows the loss at each hop, and ` +
+        "ip -s link on both ends shows their links' errors and drops",
+    })
+  })
+}
+
 function mtuFindings(network: ExaminedPaths): readonly NetworkFinding[] {
-  // Sort by name, so that of two equally suspect nodes the same one is blamed on every network.
-  const byName = brokenPaths(network, 'large').toSorted((a, b) => a.from.name.localeCompare(b.from.name))
-  return groupByFaultyNode(byName, () => 1).map(({ node, breaks }) => {
+  return groupByFaultyNode(byName(brokenPaths(network, 'large')), () => 1).map(({ node, breaks }) => {
     const sizes = breaks.flatMap(({ from, to }) =>
       lostBy(network, from, 'large').filter(({ Address }) => Address === to.address),
     )
@@ -138,22 +163,30 @@ function mtuFindings(network: ExaminedPaths): readonly NetworkFinding[] {
   })
 }
 
-/** Wrong checksums are counted by the receiver, and caused by the sender. */
-function wrongChecksums(network: ExaminedPaths): readonly NetworkFinding[] {
+/** Paths on which only TCP fails. Wrong checksums are counted by the receiver, and caused by the sender. */
+function tcpFindings(network: ExaminedPaths): readonly NetworkFinding[] {
   const sawWrongChecksums = (node: ExaminedNode): boolean =>
     (node.examination.Networks.find(({ ID }) => ID === network.id)?.WrongChecksums ?? 0) > 0
   const score = ({ from, to }: BrokenPath<ExaminedNode>, node: ExaminedNode): number =>
     sawWrongChecksums(node === from ? to : from) ? 2 : 1
-  return groupByFaultyNode(brokenPaths(network, 'tcp'), score).map(({ node, breaks }) =>
-    finding('checksums-wrong', node, network, {
-      Problem: others(breaks, node).some(sawWrongChecksums)
-        ? `its TCP packets reach ${names(others(breaks, node))} with wrong checksums and are dropped, while pings pass`
-        : `TCP does not pass between it and ${names(others(breaks, node))}, while pings do`,
+  const withoutOffloading =
+    'ethtool -K LINK tx-checksum-ip-generic off, with the interface that leads to the other nodes'
+  return groupByFaultyNode(brokenPaths(network, 'tcp'), score).map(({ node, breaks }) => {
+    const partners = others(breaks, node)
+    if (partners.some(sawWrongChecksums))
+      return finding('checksums-wrong', node, network, {
+        Problem: `its TCP packets reach ${names(partners)} with wrong checksums and are dropped, while pings pass`,
+        Remedy:
+          `let the processor compute checksums of tunnelled packets on it: ${withoutOffloading}; ` +
+          'and update the driver of the card or of the virtual machine',
+      })
+    return finding('tcp-blocked', node, network, {
+      Problem: `TCP does not pass between it and ${names(partners)}, while pings do; the probes show no cause`,
       Remedy:
-        'let the processor compute checksums of tunnelled packets on it: ethtool -K LINK tx-checksum-ip-generic off, ' +
-        'with the interface that leads to the other nodes; and update the driver of the card or of the virtual machine',
-    }),
-  )
+        `see on both ends where the packets vanish (tcpdump -nvi any udp port ${network.tunnelPort}), ` +
+        `or try whether this helps: ${withoutOffloading}`,
+    })
+  })
 }
 
 /** Tasks that their own node reaches, but another node does not, although the two nodes reach each other. */
@@ -169,6 +202,7 @@ function cutOffTasks(network: ExaminedPaths): readonly NetworkFinding[] {
         owner !== undefined &&
         isLost(node, address) &&
         !isLost(owner, address) &&
+        !isLossy(network, node, owner) &&
         !isExplained(network, node, address) &&
         !isExplained(network, node, owner.address) &&
         !isExplained(network, owner, node.address) &&

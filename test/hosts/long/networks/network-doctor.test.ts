@@ -169,6 +169,18 @@ test(
   },
 )
 
+test('network doctor measures lost packets, and names no cause that it has not seen', { skip }, async () => {
+  await plant('way', "nft 'add table bridge f; add chain bridge f c { type filter hook forward priority 0; }'")
+  await plant('way', `nft 'add rule bridge f c iifname "p3" ${TUNNEL} numgen random mod 100 < 30 drop'`)
+  await finds([['packets-lost', 'h3', /^about [1-4]\d % of the pings between it and h1 and h2 are lost.* -> .*mtr /]])
+  await plant('way', 'nft flush chain bridge f c')
+
+  // Byte 39 of the tunnel's UDP packet is the protocol of the packet inside.
+  await plant('way', `nft 'add rule bridge f c iifname "p3" ${TUNNEL} @th,312,8 6 drop'`)
+  await finds([['tcp-blocked', 'h3', /between it and h1 and h2, while pings do; the probes show no cause/]])
+  await plant('way', 'nft delete table bridge f')
+})
+
 test('network doctor names wrong entries, rules, links, settings and clocks on nodes', { skip }, async () => {
   process.env['NODE_OPTIONS'] = AHEAD
   await lab.lab('stop', '3')
