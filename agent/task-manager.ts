@@ -1,6 +1,6 @@
 import { make } from '../src/api/codec/codec.ts'
 import type { Task, TaskState, TaskStatus } from '../src/api/generated/objects.ts'
-import { HOST_SHUTDOWN } from '../src/api/swarm/status-messages.ts'
+import { HOST_SHUTDOWN } from '../src/api/engine/host-end.ts'
 import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import { abortable } from '../src/base/async/abort.ts'
 import { delayAfter } from '../src/base/async/backoff.ts'

@@ -2,6 +2,7 @@
  * Writes and parses the status messages of nodes, tasks and schedules. The store has only the text, which an older
  * version may have written, so the wording must not change.
  */
+import { HOST_FAILURE, HOST_SHUTDOWN } from '../engine/host-end.ts'
 import type { Task, UnmetRequirements } from '../generated/objects.ts'
 
 const TASK_EXIT = /^task: non-zero exit \((\d+)\)/
@@ -29,11 +30,7 @@ export const UNHEALTHY = 'dockerexec: unhealthy container'
 /** The status message of a sidecar's task that its node has shut down, and that is to be replaced. */
 export const OWNER_STOPPED = 'the container whose namespace it shared has stopped'
 
-/** The end of a task's error or status message if its host went down in order, and if it did not. */
-export const HOST_SHUTDOWN = 'stopped by a shutdown of its host'
-export const HOST_FAILURE = 'stopped by a power failure or reset of its host'
-
-/** Which of the two has ended the task; undefined if neither has. */
+/** How its host has ended the task, from the task's error or status message; undefined if it has not. */
 export function hostEndOf({ status }: Pick<Task, 'status'>): string | undefined {
   return [HOST_SHUTDOWN, HOST_FAILURE].find(text => status?.err.endsWith(text) || status?.message === text)
 }

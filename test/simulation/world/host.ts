@@ -1,7 +1,7 @@
 import { Agent, type AgentEvents } from '../../../agent/agent.ts'
 import type { Controller } from '../../../agent/exec/controller.ts'
 import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
-import { HOST_FAILURE } from '../../../src/api/swarm/status-messages.ts'
+import { HOST_FAILURE } from '../../../src/api/engine/host-end.ts'
 import type { Node } from '../../../src/api/generated/objects.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'

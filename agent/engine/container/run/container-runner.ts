@@ -1,4 +1,4 @@
-import { HOST_FAILURE, HOST_SHUTDOWN } from '../../../../src/api/swarm/status-messages.ts'
+import { HOST_FAILURE, HOST_SHUTDOWN } from '../../../../src/api/engine/host-end.ts'
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { messageOf } from '../../../../src/base/errors.ts'
