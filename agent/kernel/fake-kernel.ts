@@ -6,12 +6,12 @@ import { sha256Hex } from '../../src/system/sha256.ts'
 import { CAPABILITIES } from './capabilities.ts'
 import { FakeMonitor } from './fake-monitor.ts'
 import type {
+  DiskFigures,
   CgroupController,
   Kernel,
   KernelCgroups,
   KernelHost,
   KernelMounts,
-  MountEntry,
   KernelProcesses,
   MemoryFile,
   OverlayMount,
@@ -73,6 +73,15 @@ export class FakeMounts implements KernelMounts {
     this.#add(target, `${type}:${source}:${options}`)
   }
   async probe(_target: string): Promise<void> {}
+  async measure(): Promise<DiskFigures> {
+    return { bsize: 0, blocks: 0, bfree: 0, bavail: 0, files: 0, ffree: 0 }
+  }
+  list(): readonly [] {
+    return []
+  }
+  readLink(): undefined {
+    return undefined
+  }
   hasServers(): boolean {
     return false
   }
@@ -90,9 +99,6 @@ export class FakeMounts implements KernelMounts {
   propagation(path: string): { readonly mountPoint: string; readonly isShared: boolean; readonly isSlave: boolean } {
     const mountPoint = [...this.shared].find(point => path === point || path.startsWith(`${point}/`)) ?? '/'
     return { mountPoint, isShared: this.shared.has(mountPoint), isSlave: false }
-  }
-  all(): readonly MountEntry[] {
-    return [...this.table.keys()].map(point => ({ point, type: 'ext4', hasServer: false }))
   }
   under(prefix: string): readonly string[] {
     return [...this.table.keys()]

@@ -19,14 +19,6 @@ export interface OverlayMount {
   readonly isVolatile?: boolean
 }
 
-export interface MountEntry {
-  readonly point: string
-  /** Of the file system, such as ext4. */
-  readonly type: string
-  /** Its calls wait for a server, as with NFS, SMB and FUSE. */
-  readonly hasServer: boolean
-}
-
 export interface KernelMounts {
   /** @throws `mount-failed` with the errno's name in the message */
   overlay(mount: OverlayMount): void
@@ -54,14 +46,21 @@ export interface KernelMounts {
   unmount(target: string, timeoutMs?: number): Promise<void>
   /** Checks in a process that the server of a mounted file system answers. @throws as mount() */
   probe(target: string, timeoutMs: number): Promise<void>
+  /**
+   * statfs(2). Runs on another thread.
+   * @param timeoutMs as for mount()
+   */
+  measure(path: string, timeoutMs?: number): Promise<DiskFigures>
+  /** All mounts, in the kernel's order. */
+  list(): readonly HostMount[]
+  /** The target of a symbolic link; undefined for other files, and for a missing one. */
+  readLink(path: string): string | undefined
   /** Whether any file system is mounted whose calls wait for a server: NFS, SMB, FUSE and the like. */
   hasServers(): boolean
   /** Propagation of the mount that holds `path`; undefined if the path does not exist. */
   propagation(path: string): MountPropagation | undefined
   /** Active flags among ro, nosuid, nodev and noexec of the mount that holds `path`; empty if it does not exist. */
   restrictions(path: string): readonly MountRestriction[]
-  /** All mounts, in the order in which they were made. */
-  all(): readonly MountEntry[]
   /** Mount points at or below `prefix`, deepest first. */
   under(prefix: string): readonly string[]
   /**
@@ -83,6 +82,26 @@ export interface KernelMounts {
 }
 
 export type MountRestriction = 'ro' | 'nosuid' | 'nodev' | 'noexec'
+
+export interface HostMount {
+  readonly mountPoint: string
+  /** "MAJOR:MINOR", the same for all mounts of one file system. */
+  readonly device: string
+  readonly type: string
+  readonly isReadOnly: boolean
+  /** Whether its calls wait for a server. */
+  readonly hasServer: boolean
+}
+
+/** The figures of statfs(2). */
+export interface DiskFigures {
+  readonly bsize: number
+  readonly blocks: number
+  readonly bfree: number
+  readonly bavail: number
+  readonly files: number
+  readonly ffree: number
+}
 
 export interface MountPropagation {
   readonly mountPoint: string

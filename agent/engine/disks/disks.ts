@@ -15,7 +15,7 @@ const OF_SYSTEM = /^\/(proc|sys|dev|run|boot)(\/|$)|^\/(usr|var|tmp)$/
 const RECORD_TEXT = 'Shoal has used the disk at this mount point, and waits for it while it is not mounted:\n'
 
 export interface DisksOptions {
-  readonly mounts: Pick<KernelMounts, 'all' | 'probe'>
+  readonly mounts: Pick<KernelMounts, 'list' | 'readLink' | 'probe'>
   /** The file whose existence says that a disk at this mount point was used; undefined for one that is not recorded. */
   readonly recordOf: (mountPoint: string) => string | undefined
   /** Default: /etc/fstab. */
@@ -48,7 +48,7 @@ export class Disks {
 
   readTable(): MountTable {
     const { mounts, fstab = '/etc/fstab' } = this.#options
-    return (this.#table = new MountTable(mounts.all(), readFstab(fstab)))
+    return (this.#table = new MountTable(mounts, readFstab(fstab)))
   }
 
   /** @throws ShoalError `disk-missing` (unavailable) */

@@ -1,7 +1,7 @@
 /** The host's mount points at one moment: those that are mounted, and those that /etc/fstab names. */
-import { readFileSync, readlinkSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import type { MountEntry } from '../../kernel/kernel.ts'
+import type { HostMount, KernelMounts } from '../../kernel/kernel.ts'
 import { unescapeMountPath } from '../../kernel/mount-options.ts'
 
 /** File systems that keep nothing over a reboot, or that belong to a program. */
@@ -10,13 +10,15 @@ const NO_DISK = /^(swap|tmpfs|ramfs|devtmpfs|devpts|proc|sysfs|cgroup2?|hugetlbf
 const LINKS_MAX = 40
 
 export class MountTable {
-  readonly #mounts: ReadonlyMap<string, MountEntry>
+  readonly #kernel: Pick<KernelMounts, 'readLink'>
+  readonly #mounts: ReadonlyMap<string, HostMount>
   readonly #listed: ReadonlySet<string>
 
   /** @param fstab the text of /etc/fstab */
-  constructor(mounts: readonly MountEntry[], fstab: string) {
+  constructor(kernel: Pick<KernelMounts, 'list' | 'readLink'>, fstab: string) {
+    this.#kernel = kernel
     // Of stacked mounts the last one is visible.
-    this.#mounts = new Map(mounts.map(mount => [mount.point, mount]))
+    this.#mounts = new Map(kernel.list().map(mount => [mount.mountPoint, mount]))
     this.#listed = new Set(bootMountPoints(fstab).map(point => this.#resolve(point)))
   }
 
@@ -61,7 +63,7 @@ export class MountTable {
     for (let links = 0, name = names.shift(); name !== undefined; name = names.shift()) {
       real = join(real, name)
       if (this.#mounts.get(real)?.hasServer === true) return join(real, ...names)
-      const target = links < LINKS_MAX ? linkTarget(real) : undefined
+      const target = links < LINKS_MAX ? this.#kernel.readLink(real) : undefined
       if (target === undefined) continue
       links++
       names.unshift(...target.split('/'))
@@ -89,12 +91,4 @@ function bootMountPoints(fstab: string): readonly string[] {
     const isDisk = !source.startsWith('#') && point.startsWith('/') && !NO_DISK.test(type)
     return isDisk && !isManual ? [unescapeMountPath(point)] : []
   })
-}
-
-function linkTarget(path: string): string | undefined {
-  try {
-    return readlinkSync(path)
-  } catch {
-    return undefined
-  }
 }

@@ -9240,6 +9240,11 @@ export const SCHEMA = {
          "oneof": [
           "excludesPredecessor"
          ]
+        },
+        "_usesNoAttempt": {
+         "oneof": [
+          "usesNoAttempt"
+         ]
         }
        },
        "fields": {
@@ -9284,6 +9289,13 @@ export const SCHEMA = {
         "excludesPredecessor": {
          "type": "bool",
          "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usesNoAttempt": {
+         "type": "bool",
+         "id": 10,
          "options": {
           "proto3_optional": true
          }
@@ -14483,6 +14495,48 @@ export const SCHEMA = {
         "missing": {
          "type": "MissingDisks",
          "id": 13
+        },
+        "taskDisks": {
+         "type": "TaskDisks",
+         "id": 14
+        }
+       }
+      },
+      "TaskDiskShortage": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "users": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "isFull": {
+         "type": "bool",
+         "id": 3
+        },
+        "isOfInodes": {
+         "type": "bool",
+         "id": 4
+        },
+        "percent": {
+         "type": "uint32",
+         "id": 5
+        },
+        "free": {
+         "type": "uint64",
+         "id": 6
+        }
+       }
+      },
+      "TaskDisks": {
+       "fields": {
+        "shortages": {
+         "rule": "repeated",
+         "type": "TaskDiskShortage",
+         "id": 1
         }
        }
       },

@@ -1,6 +1,6 @@
 import type { Networks } from '../../../agent/network/networks.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
-import type { MissingDisk, NodeReport } from '../../api/generated/troubles.ts'
+import type { MissingDisk, NodeReport, TaskDiskShortage } from '../../api/generated/troubles.ts'
 import type { RequestStep } from '../../api/swarm/response-times.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -19,6 +19,7 @@ export interface NodeReporterDeps {
   readonly diskPressureManager: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
   readonly shortages: { readonly report: NodeReport['shortages'] }
   readonly missingDisks: () => readonly MissingDisk[]
+  readonly taskDisks: { readonly shortages: readonly TaskDiskShortage[] }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -45,7 +46,9 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       const shortages = deps.shortages.report
       const disks = deps.missingDisks()
       const missing = disks.length === 0 ? undefined : { disks }
-      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages ?? missing) === undefined
+      const shortDisks = deps.taskDisks.shortages
+      const taskDisks = shortDisks.length === 0 ? undefined : { shortages: shortDisks }
+      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages ?? missing ?? taskDisks) === undefined
       if (responses.length === 0 && backupFailure === '' && isCalm) return undefined
       return {
         responses,
@@ -56,6 +59,7 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
         ...(hidden && { hidden }),
         ...(shortages && { shortages }),
         ...(missing && { missing }),
+        ...(taskDisks && { taskDisks }),
       }
     },
     watch: services => window.watch(services),
