@@ -1,24 +1,23 @@
 /**
- * PostgreSQL under writes on a whole machine whose data is on a `nofail` disk. The disk comes a minute late, is missing
+ * PostgreSQL under writes on a whole machine whose data moves to a `nofail` disk. The disk comes a minute late, is missing
  * for one boot, and then fills up. It is a loop device that a timer attaches.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makePostgres, POSTGRES_CHANGES, PostgresWriter } from '../../support/postgres.ts'
 import { eventually } from '../../support/until.ts'
+import { readPage } from '../long/manual/reader/follow.ts'
 import { Machines, TEST_MS, whyNoMachines } from './machines.ts'
 
 const WAIT_MS = 600_000
 const POINT = '/var/lib/shoal'
 const NAMED = /critical: The disk at \/var\/lib\/shoal is not mounted on m1/
 /** systemd gives up on the device before it comes, as it does by default after 90 seconds. */
-const MAKE_DISK = `truncate -s 600M /disk.img; mkfs.ext4 -q -m 0 -L data /disk.img; mkdir -p ${POINT}
-echo 'LABEL=data ${POINT} ext4 nofail,x-systemd.device-timeout=20 0 2' >>/etc/fstab
-cd /etc/systemd/system
+const ATTACH_LATE = `sed -i s/nofail/nofail,x-systemd.device-timeout=20/ /etc/fstab; cd /etc/systemd/system
 printf '[Service]\\nType=oneshot\\nExecStart=losetup -f /disk.img\\n' >attach.service
 printf '[Unit]\\nAfter=shoal.service\\nDefaultDependencies=no\\n[Timer]\\nOnActiveSec=60\\nAccuracySec=1\\n' >attach.timer
 printf '[Install]\\nWantedBy=multi-user.target\\n' >>attach.timer
-systemctl daemon-reload; systemctl enable -q attach.timer; mount "$(losetup --show -f /disk.img)" ${POINT}`
+systemctl enable -q attach.timer`
 /** A bind mount without its submounts shows what a disk covers. */
 const BELOW = `mkdir -p /run/bare; mount --bind / /run/bare; ls -A /run/bare${POINT}; umount /run/bare`
 const COMPOSE = `services:
@@ -45,7 +44,6 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
     t.diagnostic(await eventually(`status has ${wanted}`, WAIT_MS, check, 3000))
   }
   await machines.machine(['boot', 1, 'debian13'])
-  await sh(MAKE_DISK)
   await machines.install(1)
   await machines.machine(['put', 1, await makePostgres(machines.lab), '/var/tmp/postgres.tar'])
   // An emulated machine misses short heartbeats whenever its host is busy.
@@ -60,10 +58,21 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
     assert.equal(await sh(BELOW), '')
     t.diagnostic(`${writer.acknowledged.size} rows acknowledged, none lost`)
   }
-  await assertServes()
+  await writer.progress(WAIT_MS)
+
+  await t.test("the guide's commands move the data to the disk", async () => {
+    const section =
+      readPage('disks')
+        .split('\n## ')
+        .find(text => text.startsWith('Move the data')) ?? ''
+    const commands = section.match(/(?<=^tern# ).*/gm) ?? []
+    const device = await sh('truncate -s 600M /disk.img; losetup --show -f /disk.img')
+    await sh(commands.join('\n').replace('/dev/sdb', device))
+    await assertServes()
+  })
 
   await t.test('after a power failure the disk comes a minute late', async () => {
-    await sh('sync -f /')
+    await sh(`${ATTACH_LATE}; sync -f /`)
     await machines.machine(['reset', 1])
     await untilStatus(NAMED)
     await assertServes()

@@ -83,7 +83,8 @@ async function untilRunning(): Promise<void> {
   await eventually('a container runs', WAIT_MS, async () => (await lab.ok(1, 'ps', '-q')) || undefined)
 }
 
-const untilNamed = ({ point }: Disk): Promise<string> => untilStatus(new RegExp(`disk at ${point} is not mounted on h1`))
+const untilNamed = ({ point }: Disk): Promise<string> =>
+  untilStatus(new RegExp(`disk at ${point} is not mounted on h1`))
 
 let rootDisk: Disk
 
@@ -139,8 +140,11 @@ for (const [what, path, data] of [
     await disk.untilStarts(data, starts + 1)
     await reboot()
     await untilNamed(disk)
-    await eventually('the task says why', WAIT_MS, async () =>
-      /the disk at \S+ is not mounted/.exec(await lab.ok(1, 'service', 'ps', '--no-trunc', 'db')) ?? undefined,
+    await eventually(
+      'the task says why',
+      WAIT_MS,
+      async () =>
+        /the disk at \S+ is not mounted/.exec(await lab.ok(1, 'service', 'ps', '--no-trunc', 'db')) ?? undefined,
     )
     assert.doesNotMatch((await lab.shoal(1, 'volume', 'status', 'db')).stdout, /--empty/)
     assert.match((await lab.docker(1, 'run', '-v', 'db:/data', 'busybox', 'true')).stderr, /is not mounted/)
