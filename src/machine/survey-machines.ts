@@ -79,7 +79,10 @@ export async function surveyMachines(
     const isManager = joiners.some(joiner => joiner.host.hostname === name && roles.get(joiner) === 'manager')
     const ports = destination === undefined ? [] : portFindings(survey, destination, isManager)
     const disks = diskFindings(survey.disks, options.dataRoot)
-    return [...ports, ...networkFindings(survey, destination), ...disks, ...packages].map(finding => ({ name, ...finding }))
+    return [...ports, ...networkFindings(survey, destination), ...disks, ...packages].map(finding => ({
+      name,
+      ...finding,
+    }))
   })
   if (cluster !== undefined && newcomers.length > 0) {
     const own = clusterFindings(cluster, participantsOf(joiners, cluster, surveys), destination?.addressPools, options)

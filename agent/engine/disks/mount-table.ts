@@ -1,17 +1,17 @@
 /** The host's mount points at one moment: those that are mounted, and those that /etc/fstab names. */
 import { readFileSync } from 'node:fs'
-import { join, posix } from 'node:path'
+import { dirname } from 'node:path'
+import { followLinks } from '../../kernel/follow-links.ts'
 import type { HostMount, KernelMounts } from '../../kernel/kernel.ts'
 import { unescapeMountPath } from '../../kernel/mount-options.ts'
 
 /** File systems that keep nothing over a reboot, or that belong to a program. */
 const NO_DISK = /^(swap|tmpfs|ramfs|devtmpfs|devpts|proc|sysfs|cgroup2?|hugetlbfs|nsfs|overlay|squashfs|autofs)$/
-/** As in the kernel. */
-const LINKS_MAX = 40
 
 export class MountTable {
   readonly #kernel: Pick<KernelMounts, 'readLink'>
   readonly #mounts: ReadonlyMap<string, HostMount>
+  readonly #servers: readonly HostMount[]
   readonly #listed: ReadonlySet<string>
 
   /** @param fstab the text of /etc/fstab */
@@ -19,6 +19,7 @@ export class MountTable {
     this.#kernel = kernel
     // Of stacked mounts the last one is visible.
     this.#mounts = new Map(kernel.list().map(mount => [mount.mountPoint, mount]))
+    this.#servers = [...this.#mounts.values()].filter(({ hasServer }) => hasServer)
     this.#listed = new Set(bootMountPoints(fstab).map(point => this.#resolve(point)))
   }
 
@@ -44,7 +45,7 @@ export class MountTable {
   /** The mount points directly in a folder. */
   pointsIn(folder: string): readonly string[] {
     const real = this.#resolve(folder)
-    return [...this.#mounts.keys()].filter(point => posix.dirname(point) === real)
+    return [...this.#mounts.keys()].filter(point => dirname(point) === real)
   }
 
   /** The real folders that lead to a path, outermost first, with the path and without "/". */
@@ -53,23 +54,9 @@ export class MountTable {
     return names.map((_, at) => `/${names.slice(0, at + 1).join('/')}`)
   }
 
-  /**
-   * Follows symbolic links, also one whose target is on a missing disk. It looks into no file system that has a server,
-   * where a call may hang.
-   */
+  /** Also follows a link whose target is on a missing disk. */
   #resolve(path: string): string {
-    const names = path.split('/')
-    let real = '/'
-    for (let links = 0, name = names.shift(); name !== undefined; name = names.shift()) {
-      real = join(real, name)
-      if (this.#mounts.get(real)?.hasServer === true) return join(real, ...names)
-      const target = links < LINKS_MAX ? this.#kernel.readLink(real) : undefined
-      if (target === undefined) continue
-      links++
-      names.unshift(...target.split('/'))
-      real = target.startsWith('/') ? '/' : posix.dirname(real)
-    }
-    return real
+    return followLinks(path, this.#servers, link => this.#kernel.readLink(link))
   }
 }
 

@@ -1,36 +1,10 @@
 /** Finds the file systems behind host paths, without a system call that could wait for a file server. */
-import { dirname, join } from 'node:path'
 import type { HostMount } from '../../../agent/kernel/kernel.ts'
 
 /** File systems in memory, and views of other file systems. Their figures say nothing about a disk. */
 const VIRTUAL_TYPES = /^(?:tmpfs|ramfs|devtmpfs|hugetlbfs|autofs|proc|sysfs|rpc_pipefs|fuse\.lxcfs)$/
 /** The kernel's own trees. Some of their file systems look full, such as efivarfs. /dev/shm is a tmpfs. */
 const KERNEL_FOLDERS = /^\/(?:proc|sys|dev)(?:\/|$)/
-/** As in the kernel's path lookup. */
-const LINKS_MAX = 40
-
-/**
- * Follows the symbolic links of a path, as realpath(3) does. It stops at a mount with a server, which may hang.
- * @param readLink the target of a link; undefined for anything else
- */
-export function followLinks(
-  path: string,
-  mounts: readonly HostMount[],
-  readLink: (path: string) => string | undefined,
-): string {
-  const names = path.split('/')
-  let [real, links] = ['/', 0]
-  for (let name = names.shift(); name !== undefined; name = names.shift()) {
-    real = join(real, name)
-    if (mounts.some(({ hasServer, mountPoint }) => hasServer && mountPoint === real)) return join(real, ...names)
-    const target = links < LINKS_MAX ? readLink(real) : undefined
-    if (target === undefined) continue
-    links++
-    real = target.startsWith('/') ? '/' : dirname(real)
-    names.unshift(...target.split('/'))
-  }
-  return real
-}
 
 /** The mount that holds a path without links. */
 export function mountOf(path: string, mounts: readonly HostMount[]): HostMount | undefined {

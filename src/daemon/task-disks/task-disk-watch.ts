@@ -1,11 +1,12 @@
 import type { WrittenPaths } from '../../../agent/engine/container/written-paths.ts'
+import { followLinks } from '../../../agent/kernel/follow-links.ts'
 import type { HostMount, KernelMounts } from '../../../agent/kernel/kernel.ts'
 import type { TaskDiskShortage } from '../../api/generated/troubles.ts'
 import { TASK_DISKS_MAX } from '../../api/swarm/trouble/host-troubles.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { shortageOf, spaceOf, type DiskSpace, type Shortage } from './disk-shortage.ts'
-import { disksOf, followLinks, mountOf } from './find-disks.ts'
+import { disksOf, mountOf } from './find-disks.ts'
 
 const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
 /** How long a task's disks stay watched after its end. A full disk may be what ended it. */

@@ -19,6 +19,7 @@ sed -n 's/.*"data-root" *: *"\([^"]*\)".*/root=\1/p' /etc/shoal/daemon.json 2>/d
 # Only local file systems, since a server may hang.
 types=ext2,ext3,ext4,xfs,btrfs,zfs,f2fs
 findmnt -rnb -t $types -O rw -o TARGET,AVAIL 2>/dev/null | while read -r point free; do
+  case $point in /run/* | /snap/* | /var/snap/*) continue ;; esac
   [ ! -d "$point" ] || echo "mounted=$point $free"
 done
 findmnt -rn --fstab -t $types,auto -o TARGET,OPTIONS 2>/dev/null | awk '$2 !~ /(^|,)noauto(,|$)/ { print "fstab=" $1 }'

@@ -41,7 +41,9 @@ export function diskFindings(disks: HostDisks, chosen: string | undefined): read
   const [largest] = mounted.toSorted((a, b) => b.freeBytes - a.freeBytes)
   const texts = inFstab
     .filter(point => holds(point) && !mounted.some(disk => disk.point === point))
-    .map(point => `/etc/fstab names ${point}, which is not mounted: the daemon will wait for it, since it holds ${root}`)
+    .map(
+      point => `/etc/fstab names ${point}, which is not mounted: the daemon will wait for it, since it holds ${root}`,
+    )
   if (own !== undefined && chosen !== undefined) {
     const lack = own.point === '/' || inFstab.includes(own.point) ? '' : ', and no line in /etc/fstab'
     texts.push(`${root} is on the disk at ${own.point}, which has ${binarySize(own.freeBytes, 3)} free${lack}`)
@@ -52,7 +54,9 @@ export function diskFindings(disks: HostDisks, chosen: string | undefined): read
         `--engine-opt data-root=${largest.point.replace(/\/$/, '')}/shoal`,
     )
   for (const { device, bytes } of unused.filter(({ bytes }) => bytes >= BYTES_MIN))
-    texts.push(`the disk ${device} (${binarySize(bytes, 3)}) is not mounted. To keep the data there, first mount it at ${root}`)
+    texts.push(
+      `the disk ${device} (${binarySize(bytes, 3)}) is not mounted. To keep the data there, first mount it at ${root}`,
+    )
   return texts.map(text => ({ kind: 'note', text }))
 }
 
