@@ -1,11 +1,13 @@
 /**
- * PostgreSQL under writes on a whole machine whose data moves to a `nofail` disk. The disk comes a minute late, is missing
- * for one boot, and then fills up. It is a loop device that a timer attaches.
+ * PostgreSQL under writes on a whole machine whose data moves to a `nofail` disk. The disk comes a minute late, is
+ * missing for one boot, and then fills up. It is a loop device that a timer attaches.
  */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { makePostgres, POSTGRES_CHANGES, PostgresWriter } from '../../support/postgres.ts'
 import { eventually } from '../../support/until.ts'
+import { bash } from '../../support/volume-lab.ts'
 import { readPage } from '../long/manual/reader/follow.ts'
 import { Machines, TEST_MS, whyNoMachines } from './machines.ts'
 
@@ -15,7 +17,8 @@ const NAMED = /critical: The disk at \/var\/lib\/shoal is not mounted on m1/
 /** systemd gives up on the device before it comes, as it does by default after 90 seconds. */
 const ATTACH_LATE = `sed -i s/nofail/nofail,x-systemd.device-timeout=20/ /etc/fstab; cd /etc/systemd/system
 printf '[Service]\\nType=oneshot\\nExecStart=losetup -f /disk.img\\n' >attach.service
-printf '[Unit]\\nAfter=shoal.service\\nDefaultDependencies=no\\n[Timer]\\nOnActiveSec=60\\nAccuracySec=1\\n' >attach.timer
+printf '[Unit]\\nAfter=shoal.service\\nDefaultDependencies=no\\n' >attach.timer
+printf '[Timer]\\nOnActiveSec=60\\nAccuracySec=1\\n' >>attach.timer
 printf '[Install]\\nWantedBy=multi-user.target\\n' >>attach.timer
 systemctl enable -q attach.timer`
 /** A bind mount without its submounts shows what a disk covers. */
@@ -65,9 +68,12 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
       readPage('disks')
         .split('\n## ')
         .find(text => text.startsWith('Move the data')) ?? ''
-    const commands = section.match(/(?<=^tern# ).*/gm) ?? []
-    const device = await sh('truncate -s 600M /disk.img; losetup --show -f /disk.img')
-    await sh(commands.join('\n').replace('/dev/sdb', device))
+    const [mkfs = '', ...commands] = section.match(/(?<=^tern# ).*/gm) ?? []
+    // The machine has no mkfs, so the first command runs here.
+    const format = `cd ${machines.folder}; truncate -s 600M disk.img; ${mkfs.replace('/dev/sdb', 'disk.img')}`
+    await bash(`${format}; tar -Scf disk.tar disk.img`)
+    await machines.machine(['put', 1, join(machines.folder, 'disk.tar'), '/var/tmp'])
+    await sh(['tar -C / -xf /var/tmp/disk.tar; losetup -f /disk.img; udevadm settle', ...commands].join('\n'))
     await assertServes()
   })
 
@@ -88,7 +94,7 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
   })
 
   await t.test('the disk fills up, and gets room again', async () => {
-    await sh(`fallocate -l "$(df -B1 --output=avail ${POINT} | tail -1)" ${POINT}/ballast || true
+    await sh(`fallocate -l $(df -B1 --output=avail ${POINT} | tail -1) ${POINT}/ballast || true
       cat /dev/zero >>${POINT}/ballast || true`)
     await untilStatus(/is full[^]*\/var\/lib\/shoal/)
     // The next segment of the write-ahead log has no room, which ends the server.
