@@ -83,7 +83,7 @@ export class Disks {
   /** Drops the record of a mount point whose folder was removed. */
   forget(path: string): void {
     const record = this.#options.recordOf(this.#table.foldersTo(path).at(-1) ?? '/')
-    if (record !== undefined) rmSync(record, { force: true })
+    if (record !== undefined) this.#change(record, () => rmSync(record, { force: true }))
   }
 
   /** @param options.triggers asks an automount for its disk, which takes long while that is missing */
