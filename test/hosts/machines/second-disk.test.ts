@@ -82,7 +82,7 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
     await machines.machine(['reset', 1])
     await untilStatus(NAMED)
     await assertServes()
-    assert.match(await sh('journalctl -b -u shoal'), /waiting for a disk.*\/var\/lib\/shoal/)
+    assert.match(await sh('journalctl -b -u shoal'), /"mountPoint":"\/var\/lib\/shoal".*"msg":"waiting for a disk/)
   })
 
   await t.test('the disk is missing for one boot', async () => {
