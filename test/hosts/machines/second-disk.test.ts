@@ -97,12 +97,14 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
     await sh(`fallocate -l $(df -B1 --output=avail ${POINT} | tail -1) ${POINT}/ballast || true
       cat /dev/zero >>${POINT}/ballast || true`)
     await untilStatus(/is full[^]*\/var\/lib\/shoal/)
-    // The next segment of the write-ahead log has no room, which ends the server.
+    // Small rows may still fit into the files that the server has, so a large table meets the full disk.
     const overflow = 'create table filler as select generate_series(1, 3000000)'
     await assert.rejects(sh(`docker exec "$(docker ps -q)" psql -h /tmp -U postgres -c '${overflow}'`))
     await sh(`rm ${POINT}/ballast`)
     await assertServes()
   })
 
-  await sh('docker exec "$(docker ps -q)" pg_amcheck -h /tmp -U postgres --install-missing --heapallindexed -t writes')
+  await sh(
+    'docker exec "$(docker ps -q)" pg_amcheck -h /tmp -U postgres -d postgres --install-missing --heapallindexed -t writes',
+  )
 })
