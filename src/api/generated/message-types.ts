@@ -637,11 +637,15 @@ import type {
   ListTroublesRequest,
   ListTroublesResponse,
   MemoryKill,
+  MissingDisk,
+  MissingDisks,
   NodeReport,
   ResponseCount,
   Shortages,
   SiteFault,
   SiteReport,
+  TaskDiskShortage,
+  TaskDisks,
   Trouble,
   TroubleList,
   TroubleNote,
@@ -1010,6 +1014,8 @@ export interface MessageTypes {
   readonly MembersResponse: MembersResponse
   readonly MemoryKill: MemoryKill
   readonly Meta: Meta
+  readonly MissingDisk: MissingDisk
+  readonly MissingDisks: MissingDisks
   readonly Mount: Mount
   readonly MoveVolumeRequest: MoveVolumeRequest
   readonly MuteAlertsRequest: MuteAlertsRequest
@@ -1247,6 +1253,8 @@ export interface MessageTypes {
   readonly TakenPort: TakenPort
   readonly TakenPorts: TakenPorts
   readonly Task: Task
+  readonly TaskDiskShortage: TaskDiskShortage
+  readonly TaskDisks: TaskDisks
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad
   readonly TaskMove: TaskMove

@@ -9252,6 +9252,11 @@ export const SCHEMA = {
          "oneof": [
           "excludesPredecessor"
          ]
+        },
+        "_usesNoAttempt": {
+         "oneof": [
+          "usesNoAttempt"
+         ]
         }
        },
        "fields": {
@@ -9296,6 +9301,13 @@ export const SCHEMA = {
         "excludesPredecessor": {
          "type": "bool",
          "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usesNoAttempt": {
+         "type": "bool",
+         "id": 10,
          "options": {
           "proto3_optional": true
          }
@@ -14332,6 +14344,7 @@ export const SCHEMA = {
         "run-stuck": 39,
         "program-hidden": 40,
         "memory-kills": 42,
+        "disk-missing": 43,
         "clock-wrong": 44
        }
       },
@@ -14492,6 +14505,14 @@ export const SCHEMA = {
          "type": "Shortages",
          "id": 12
         },
+        "missing": {
+         "type": "MissingDisks",
+         "id": 13
+        },
+        "taskDisks": {
+         "type": "TaskDisks",
+         "id": 14
+        },
         "clock": {
          "type": "ClockReport",
          "id": 16
@@ -14507,6 +14528,69 @@ export const SCHEMA = {
         "aheadMs": {
          "type": "int64",
          "id": 2
+        }
+       }
+      },
+      "TaskDiskShortage": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "users": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "isFull": {
+         "type": "bool",
+         "id": 3
+        },
+        "isOfInodes": {
+         "type": "bool",
+         "id": 4
+        },
+        "percent": {
+         "type": "uint32",
+         "id": 5
+        },
+        "free": {
+         "type": "uint64",
+         "id": 6
+        }
+       }
+      },
+      "TaskDisks": {
+       "fields": {
+        "shortages": {
+         "rule": "repeated",
+         "type": "TaskDiskShortage",
+         "id": 1
+        }
+       }
+      },
+      "MissingDisk": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "isInFstab": {
+         "type": "bool",
+         "id": 2
+        },
+        "record": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "MissingDisks": {
+       "fields": {
+        "disks": {
+         "rule": "repeated",
+         "type": "MissingDisk",
+         "id": 1
         }
        }
       },

@@ -43,6 +43,7 @@ export type TroubleKind =
   | 'run-stuck'
   | 'program-hidden'
   | 'memory-kills'
+  | 'disk-missing'
   | 'clock-wrong'
 
 /** critical: users are affected, or one more failure stops the cluster. */
@@ -119,6 +120,10 @@ export interface NodeReport {
   readonly hidden?: PortConflicts
   /** absent: its tasks have lacked neither memory nor CPU */
   readonly shortages?: Shortages
+  /** absent: it waits for no disk */
+  readonly missing?: MissingDisks
+  /** absent: the other disks that its containers write to have room */
+  readonly taskDisks?: TaskDisks
   /** absent: its clock is steady, and agrees with the leader's */
   readonly clock?: ClockReport
 }
@@ -129,6 +134,34 @@ export interface NodeReport {
 export interface ClockReport {
   readonly jumpMs: number
   readonly aheadMs: number
+}
+
+/** A file system that containers write to, other than the data root's, and that is short of bytes or inodes. */
+export interface TaskDiskShortage {
+  readonly mountPoint: string
+  /** names of services, and of containers outside services */
+  readonly users: readonly string[]
+  /** false: nearly full */
+  readonly isFull: boolean
+  /** percent and free count inodes, not bytes */
+  readonly isOfInodes: boolean
+  readonly percent: number
+  readonly free: number
+}
+
+export interface TaskDisks {
+  readonly shortages: readonly TaskDiskShortage[]
+}
+
+/** record: the node's file that says that it has used the disk; empty: it has none. */
+export interface MissingDisk {
+  readonly mountPoint: string
+  readonly isInFstab: boolean
+  readonly record: string
+}
+
+export interface MissingDisks {
+  readonly disks: readonly MissingDisk[]
 }
 
 /** limit: the task's own. host: the memory of the host, or of all its containers together. */

@@ -2,6 +2,7 @@
  * Writes and parses the status messages of nodes, tasks and schedules. The store has only the text, which an older
  * version may have written, so the wording must not change.
  */
+import { HOST_FAILURE, HOST_SHUTDOWN } from '../engine/host-end.ts'
 import type { Task, UnmetRequirements } from '../generated/objects.ts'
 
 const TASK_EXIT = /^task: non-zero exit \((\d+)\)/
@@ -28,6 +29,11 @@ export const UNHEALTHY = 'dockerexec: unhealthy container'
 
 /** The status message of a sidecar's task that its node has shut down, and that is to be replaced. */
 export const OWNER_STOPPED = 'the container whose namespace it shared has stopped'
+
+/** How its host has ended the task, from the task's error or status message; undefined if it has not. */
+export function hostEndOf({ status }: Pick<Task, 'status'>): string | undefined {
+  return [HOST_SHUTDOWN, HOST_FAILURE].find(text => status?.err.endsWith(text) || status?.message === text)
+}
 
 export function nonZeroExit(exitCode: number, cause: string): string {
   return `task: non-zero exit (${exitCode})${cause === '' ? '' : `: ${cause}`}`

@@ -17,7 +17,7 @@ import type { FeatureApi, FeatureDeps } from '../feature.ts'
 import { deployerTroubles } from './deployer-troubles.ts'
 import { ownTroubles, restartLoops, type HostState } from './own-troubles.ts'
 
-type Deps = Pick<FeatureDeps, 'swarm' | 'control' | 'engine' | 'agent' | 'diskState' | 'clock'>
+type Deps = Pick<FeatureDeps, 'swarm' | 'control' | 'engine' | 'agent' | 'diskState' | 'taskDisks' | 'clock'>
 
 /** Serves the troubles: the cluster's on a manager, otherwise this host's. Their texts are safe for viewers. */
 export function troubles(deps: Deps): FeatureApi {
@@ -80,8 +80,9 @@ async function hostTroubles(deps: Deps, disconnection: HostState['disconnection'
   const node = ownSubject(deps)
   const ingressProblem = deps.agent()?.state.node?.description?.httpProblem
   const hidden = await engine.networks.hiddenPrograms?.().catch(() => undefined)
+  const [disk, taskDisks, missingDisks] = [deps.diskState(), deps.taskDisks.shortages, engine.disks.awaited]
   const found = [
-    ...ownTroubles({ node, disk: deps.diskState(), ingressProblem, hidden, disconnection }, clock.nowMs()),
+    ...ownTroubles({ node, disk, taskDisks, missingDisks, ingressProblem, hidden, disconnection }, clock.nowMs()),
     ...(await restartLoops(engine.containers, clock.nowMs())),
   ]
   const isManager =
@@ -119,7 +120,7 @@ function subjectToJson(subject: TroubleSubject | undefined): TroubleJson['Subjec
   return { Type: subject?.type ?? '', ID: subject?.id ?? '', Name: subject?.name ?? '' }
 }
 
-function troubleToJson(trouble: Trouble): TroubleJson {
+export function troubleToJson(trouble: Trouble): TroubleJson {
   const { id, severity, subject, sinceMs, title, cause, remedy, isEvent, taskId } = trouble
   return {
     ID: id,

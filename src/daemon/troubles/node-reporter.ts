@@ -1,6 +1,6 @@
 import type { Networks } from '../../../agent/network/networks.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
-import type { NodeReport } from '../../api/generated/troubles.ts'
+import type { MissingDisk, NodeReport, TaskDiskShortage } from '../../api/generated/troubles.ts'
 import type { RequestStep } from '../../api/swarm/response-times.ts'
 import { jumpOf, type Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -18,6 +18,8 @@ export interface NodeReporterDeps {
   readonly backupFailure: () => string
   readonly diskPressureManager: { readonly usage: NodeReport['disk']; readonly deleted: NodeReport['deleted'] }
   readonly shortages: { readonly report: NodeReport['shortages'] }
+  readonly missingDisks: () => readonly MissingDisk[]
+  readonly taskDisks: { readonly shortages: readonly TaskDiskShortage[] }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -42,8 +44,12 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       const { usage: disk, deleted } = deps.diskPressureManager
       const sites = deps.siteReport()
       const shortages = deps.shortages.report
+      const disks = deps.missingDisks()
+      const missing = disks.length === 0 ? undefined : { disks }
+      const shortDisks = deps.taskDisks.shortages
+      const taskDisks = shortDisks.length === 0 ? undefined : { shortages: shortDisks }
       const jumpMs = jumpOf(clock)
-      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages) === undefined && jumpMs === 0
+      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages ?? missing ?? taskDisks) === undefined && jumpMs === 0
       if (responses.length === 0 && backupFailure === '' && isCalm) return undefined
       return {
         responses,
@@ -53,6 +59,8 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
         ...(sites && { sites }),
         ...(hidden && { hidden }),
         ...(shortages && { shortages }),
+        ...(missing && { missing }),
+        ...(taskDisks && { taskDisks }),
         ...(jumpMs !== 0 && { clock: { jumpMs, aheadMs: 0 } }),
       }
     },

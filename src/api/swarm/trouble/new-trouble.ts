@@ -19,6 +19,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'single-manager',
   'clock-wrong',
   'disk-full',
+  'disk-missing',
   'data-deleted',
   'patch-unfinished',
   'replicas-missing',
