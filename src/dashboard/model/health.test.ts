@@ -12,7 +12,7 @@ import {
 import type { TroubleJson, TroublesJson } from '../../api/engine/trouble-json.ts'
 import { ClusterState } from './cluster-state.ts'
 import { overviewOf, replicaCount, type Overview } from './overview.ts'
-import { outageHeadline, groupTroubles, quietHeadline } from './troubles.ts'
+import { outageHeadline, groupTroubles, quietHeadline, taskDiskTroubles } from './troubles.ts'
 
 const NOW_MS = 10_000_000
 const LIVE = TASK_WANTED | TASK_CURRENT
@@ -182,4 +182,9 @@ test("a service's heading claims no full count beside a trouble", () => {
     [countOf(2, false), countOf(1, false), countOf(2, true)],
     [undefined, '1 of 2 tasks running', '2 of 2 tasks running'],
   )
+})
+
+test("the troubles of a node's task disks are told from that of its data root, and from those of other nodes", () => {
+  const all = ['tern', 'tern:/mnt/db', 'tern2:/mnt/db'].map(key => trouble('disk-full', 'node', key))
+  assert.deepEqual(taskDiskTroubles(all, 'tern'), [all[1]])
 })

@@ -54,6 +54,11 @@ export function quietHeadline(status: TroublesJson): string {
   return isAllClear({ ...status, Troubles: [] }) ? 'Nothing needs attention' : 'Not all nodes answer'
 }
 
+/** The troubles of a node's disks other than the data root's. Their ids have the mount point after the node. */
+export function taskDiskTroubles(all: readonly TroubleJson[], nodeId: string): readonly TroubleJson[] {
+  return all.filter(({ ID }) => ID.startsWith(`disk-full/${nodeId}:`))
+}
+
 function serviceGroup(summary: ServiceSummary): readonly TroubleGroup[] {
   const { service, health, running, wanted, troubles } = summary
   const worst = troubles.find(({ Severity }) => Severity === 'critical') ?? troubles[0]

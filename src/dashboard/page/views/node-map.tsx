@@ -6,6 +6,7 @@ import { zoneOf } from '../../../api/swarm/labels/node-labels.ts'
 import { isUpdating } from '../../model/health.ts'
 import { shortName, type NodeSummary } from '../../model/overview.ts'
 import { counted, duration, percent, size } from '../../model/format.ts'
+import { taskDiskTroubles } from '../../model/troubles.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
 import { Choice, Mark, Meter, outageClass, Panel } from '../components.tsx'
 
@@ -213,7 +214,9 @@ function NodeCard({ summary, zone }: { readonly summary: NodeSummary; readonly z
   )
 }
 
-export function NodeTags({ node: { manager, state, availability, disk } }: { readonly node: NodeRow }): VNode {
+export function NodeTags({ node: { id, manager, state, availability, disk } }: { readonly node: NodeRow }): VNode {
+  // Critical troubles are listed first.
+  const [taskDisk] = taskDiskTroubles(useDashboard().troubles.value?.Troubles ?? [], id)
   return (
     <>
       {manager !== undefined && (
@@ -223,6 +226,8 @@ export function NodeTags({ node: { manager, state, availability, disk } }: { rea
       )}
       {state !== 'ready' && <span class="tag failure">{state}</span>}
       {disk && <span class={disk.level === 'filling' ? 'tag warning' : 'tag failure'}>{diskText(disk)}</span>}
+      {taskDisk?.Severity === 'critical' && <span class="tag failure">task disk full</span>}
+      {taskDisk?.Severity === 'warning' && <span class="tag warning">task disk nearly full</span>}
       {availability !== 'active' && <span class="tag warning">{availability === 'drain' ? 'drained' : 'paused'}</span>}
     </>
   )

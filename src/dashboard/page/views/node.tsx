@@ -113,7 +113,10 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
                 Availability: node.availability,
                 'Free to reserve':
                   `${(node.cpus - reservedCpus).toFixed(1)} CPUs, ` + size(node.memoryBytes - reservedBytes),
-                Disk: node.disk === undefined ? 'has room' : `${node.disk.reason}; ${DISK_EFFECTS[node.disk.level]}`,
+                Disk:
+                  node.disk === undefined
+                    ? 'the data root has room'
+                    : `${node.disk.reason}; ${DISK_EFFECTS[node.disk.level]}`,
                 Platform: node.platform,
                 Engine: node.engineVersion,
               }}

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { createLinuxKernel } from '../../../../agent/kernel/linux/linux-kernel.ts'
 import type { TroubleJson, TroublesJson } from '../../../../src/api/engine/trouble-json.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
 import { Lab } from '../../../support/lab.ts'
@@ -14,6 +15,14 @@ const POLL_MS = 500
 const SILENT_SERVER = `exec 3<>/dev/fuse
 mount -i -c -n -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 silent share
 sleep 900 </dev/null >/dev/null 2>&1 &`
+
+test('the process that measures network mounts reads the same size as the daemon, and reports errors', async () => {
+  const { mounts } = createLinuxKernel()
+  const [direct, timed] = [await mounts.measure('/'), await mounts.measure('/', WAIT_MS)]
+  assert.equal(timed.bsize * timed.blocks, direct.bsize * direct.blocks)
+  assert.ok(timed.bavail > 0 && timed.bavail <= timed.bfree && timed.bfree <= timed.blocks, JSON.stringify(timed))
+  await assert.rejects(mounts.measure('/no/such/folder', WAIT_MS), /no such file/i)
+})
 
 test('disks that run out of bytes or inodes are troubles, beside a hung mount, and keep no task away', async () => {
   await using lab = await Lab.up('shoaltaskdisks', 1, { flags: ['--metrics-addr', '0.0.0.0:9323'] })
