@@ -2,7 +2,7 @@
  * Writes and parses the status messages of nodes, tasks and schedules. The store has only the text, which an older
  * version may have written, so the wording must not change.
  */
-import { HOST_FAILURE, HOST_SHUTDOWN } from '../engine/host-end.ts'
+import { hostEndIn } from '../engine/host-end.ts'
 import type { Task, UnmetRequirements } from '../generated/objects.ts'
 
 const TASK_EXIT = /^task: non-zero exit \((\d+)\)/
@@ -32,7 +32,7 @@ export const OWNER_STOPPED = 'the container whose namespace it shared has stoppe
 
 /** How its host has ended the task, from the task's error or status message; undefined if it has not. */
 export function hostEndOf({ status }: Pick<Task, 'status'>): string | undefined {
-  return [HOST_SHUTDOWN, HOST_FAILURE].find(text => status?.err.endsWith(text) || status?.message === text)
+  return hostEndIn(status?.err || status?.message || '')
 }
 
 export function nonZeroExit(exitCode: number, cause: string): string {

@@ -9,6 +9,7 @@ import {
   type ServiceRow,
   type TaskRow,
 } from '../../api/dashboard/live.ts'
+import { HOST_FAILURE } from '../../api/engine/host-end.ts'
 import type { TroubleJson, TroublesJson } from '../../api/engine/trouble-json.ts'
 import { ClusterState } from './cluster-state.ts'
 import { overviewOf, replicaCount, type Overview } from './overview.ts'
@@ -187,4 +188,11 @@ test("a service's heading claims no full count beside a trouble", () => {
 test("the troubles of a node's task disks are told from that of its data root, and from those of other nodes", () => {
   const all = ['tern', 'tern:/mnt/db', 'tern2:/mnt/db'].map(key => trouble('disk-full', 'node', key))
   assert.deepEqual(taskDiskTroubles(all, 'tern'), [all[1]])
+})
+
+test('power failures are no crashes, and are named while they keep a service down', () => {
+  const error = `task: non-zero exit (255): ${HOST_FAILURE}`
+  const cuts = [90, 60, 30].map(agoS => task('failed', TASK_CURRENT, agoS, { error }))
+  assert.equal(health({}, [...cuts, task('running', LIVE, 20)]), health({}, [task('running', LIVE, 20)]))
+  assert.match(health({}, cuts), /^down 0\/1 .*power failure.*, and was not restarted$/)
 })

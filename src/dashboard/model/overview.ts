@@ -1,4 +1,5 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
+import { hostEndIn } from '../../api/engine/host-end.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import {
   CRASHES_MIN,
@@ -156,7 +157,9 @@ function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): 
   const rank = ({ isWanted, hasEnded }: Task): number => Number(isWanted && !hasEnded)
   const [task] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
   if (task === undefined) return []
-  const failed = attempts.filter(each => each.phase === 'failed' && each.isCurrent)
+  // A task that ended with its host has not crashed, and matters only while nothing replaces it.
+  const isReplacedAfterReboot = (each: Task): boolean => each !== task && hostEndIn(each.error) !== undefined
+  const failed = attempts.filter(each => each.phase === 'failed' && each.isCurrent && !isReplacedAfterReboot(each))
   // The rows do not have the restart delay.
   const series = seriesOf(failed.map(({ sinceMs }) => ({ atMs: sinceMs, restartAtMs: sinceMs })))
   const hasRecovered =
