@@ -14,8 +14,10 @@ export interface CgroupCounters extends CgroupUsage {
   readonly periods: number
   readonly throttledPeriods: number
   readonly throttledUs: number
-  /** Time that it was ready to run but had no CPU; undefined if the kernel does not tell. */
+  /** Time that its threads were ready to run but had no CPU, added up; undefined if it could not be measured. */
   readonly waitingUs: number | undefined
+  /** Pages that the kernel evicted and had to read back, from files or from swap; 0 if the kernel does not tell. */
+  readonly refaults: number
   /** Memory without any page cache. */
   readonly heldBytes: number
   readonly cacheBytes: number
@@ -29,23 +31,23 @@ export interface ContainerUsage extends CgroupCounters {
   readonly labels: Readonly<Record<string, string>>
 }
 
-/** The second file has what cpu.stat lacks: the CPU time in version 1, the time spent waiting in version 2. */
+/** The last file of version 1 has the CPU time, which its cpu.stat lacks. */
 const FILES: Readonly<Record<1 | 2, readonly (readonly [CgroupController, string])[]>> = {
   1: [
     ['cpu', 'cpu.stat'],
-    ['cpuacct', 'cpuacct.usage'],
     ['memory', 'memory.usage_in_bytes'],
     ['memory', 'memory.stat'],
     ['memory', PEAK_FILES[1]],
+    ['cpuacct', 'cpuacct.usage'],
   ],
   2: [
     ['cpu', 'cpu.stat'],
-    ['cpu', 'cpu.pressure'],
     ['memory', 'memory.current'],
     ['memory', 'memory.stat'],
     ['memory', PEAK_FILES[2]],
   ],
 }
+const THREAD_LISTS = { 1: 'tasks', 2: 'cgroup.threads' } as const
 /** memory.stat has about 2 kB. */
 const FILE_BYTES_MAX = 8192
 
@@ -72,7 +74,7 @@ export class CgroupUsages {
 
   #readOne(cgroup: string): CgroupCounters | undefined {
     const files = this.#files.get(cgroup) ?? this.#open(cgroup)
-    const [cpuStat, cpuTime, used, memoryStat, peak] = files.map(fd => this.#text(fd))
+    const [cpuStat, used, memoryStat, peak, cpuTime] = files.map(fd => this.#text(fd))
     const isV1 = this.#cgroups.version === 1
     if ((isV1 ? cpuTime : cpuStat) === undefined) return void this.#close(cgroup)
     const cpuUs = isV1 ? Number(cpuTime) / 1000 : valueIn(cpuStat, 'usage_usec')
@@ -84,7 +86,8 @@ export class CgroupUsages {
       periods: valueIn(cpuStat, 'nr_periods'),
       throttledPeriods: valueIn(cpuStat, 'nr_throttled'),
       throttledUs: isV1 ? valueIn(cpuStat, 'throttled_time') / 1000 : valueIn(cpuStat, 'throttled_usec'),
-      waitingUs: isV1 ? this.#waits.read(this.#threadList(cgroup), cpuUs) : stalledUs(cpuTime),
+      waitingUs: this.#waits.read(this.#threadList(cgroup), cpuUs),
+      refaults: refaultsIn(memoryStat),
       memoryBytes: Math.max(0, usedBytes - inactiveBytes),
       heldBytes: Math.max(0, usedBytes - cacheBytes),
       cacheBytes,
@@ -93,7 +96,7 @@ export class CgroupUsages {
   }
 
   #threadList(cgroup: string): string {
-    return this.#cgroups.filePath(cgroup, 'cpuacct', 'tasks')
+    return this.#cgroups.filePath(cgroup, 'cpuacct', THREAD_LISTS[this.#cgroups.version])
   }
 
   #text(fd: number | undefined): string | undefined {
@@ -129,8 +132,8 @@ function valueIn(text: string | undefined, key: string): number {
   return Number(new RegExp(`^${key} (\\d+)`, 'm').exec(text ?? '')?.[1] ?? 0)
 }
 
-/** The time in which some thread waited, from cpu.pressure. Kernels without pressure information lack the file. */
-function stalledUs(pressure: string | undefined): number | undefined {
-  const total = /^some .* total=(\d+)/.exec(pressure ?? '')?.[1]
-  return total === undefined ? undefined : Number(total)
+/** Linux counts files and swap apart since 5.9. */
+function refaultsIn(memoryStat: string | undefined): number {
+  const counters = memoryStat?.matchAll(/^workingset_refault(?:_file|_anon)? (\d+)/gm) ?? []
+  return [...counters].reduce((sum, [, pages]) => sum + Number(pages), 0)
 }

@@ -16,7 +16,7 @@ function startSampler(t: TestContext) {
     containers: () =>
       [...running].map(([id, sinceMs]) => ({
         ...{ id, name: id, periods: 0, throttledPeriods: 0, throttledUs: 0, waitingUs: 0 },
-        ...{ heldBytes: 100, cacheBytes: 0, highWaterBytes: 0 },
+        ...{ heldBytes: 100, cacheBytes: 0, highWaterBytes: 0, refaults: 0 },
         labels: { 'com.docker.swarm.task.id': id, 'com.docker.swarm.service.id': 's' },
         cpuUs: (clock.monotonicMs() - sinceMs) * 250,
         memoryBytes: 100,

@@ -10,7 +10,7 @@ const STEP_US = 10_000_000
 
 function usage(id: string, more: Partial<ContainerUsage> = {}): ContainerUsage {
   const cpu = { cpuUs: 0, periods: 0, throttledPeriods: 0, throttledUs: 0, waitingUs: 0 }
-  const memory = { memoryBytes: 0, heldBytes: 100, cacheBytes: 0, highWaterBytes: 100 }
+  const memory = { memoryBytes: 0, heldBytes: 100, cacheBytes: 0, highWaterBytes: 100, refaults: 0 }
   return { id, name: id, labels: { [TASK_ID_LABEL]: id, [SERVICE_ID_LABEL]: id }, ...cpu, ...memory, ...more }
 }
 

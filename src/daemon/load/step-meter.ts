@@ -7,7 +7,7 @@ export const TASK_ID_LABEL = 'com.docker.swarm.task.id'
 export const SERVICE_ID_LABEL = 'com.docker.swarm.service.id'
 const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
 const LARGEST_USERS = 3
-const UNUSED = { cpuUs: 0, periods: 0, throttledPeriods: 0, throttledUs: 0, waitingUs: 0 }
+const UNUSED = { cpuUs: 0, periods: 0, throttledPeriods: 0, throttledUs: 0, waitingUs: 0, refaults: 0, cacheBytes: 0 }
 
 export interface Measured {
   readonly tasks: readonly TaskResources[]
@@ -58,7 +58,7 @@ export function usersOf(usages: readonly ContainerUsage[]): readonly ResourceUse
 
 function usedSince(last: ContainerUsage | undefined, now: ContainerUsage, durationUs: number) {
   // A new or restarted container has counted from zero since the last sample.
-  const before = last !== undefined && last.cpuUs <= now.cpuUs ? last : { ...UNUSED, highWaterBytes: 0, cacheBytes: 0 }
+  const before = last !== undefined && last.cpuUs <= now.cpuUs ? last : { ...UNUSED, highWaterBytes: 0 }
   const since = (counter: keyof typeof UNUSED): number => Math.max(0, (now[counter] ?? 0) - (before[counter] ?? 0))
   const isWaitingKnown = now.waitingUs !== undefined && before.waitingUs !== undefined
   // A new high-water mark shows a peak between the samples, but includes the page cache.
@@ -69,7 +69,9 @@ function usedSince(last: ContainerUsage | undefined, now: ContainerUsage, durati
     periods: since('periods'),
     throttledPeriods: since('throttledPeriods'),
     throttledUs: since('throttledUs'),
-    waitingUs: isWaitingKnown ? Math.min(since('waitingUs'), durationUs) : undefined,
+    waitingUs: isWaitingKnown ? Math.min(since('waitingUs'), Math.max(durationUs, since('cpuUs'))) : undefined,
+    refaults: since('refaults'),
+    cacheBytes: now.cacheBytes,
     memoryBytes: now.heldBytes,
     memoryPeakBytes: Math.max(now.heldBytes, spikeBytes),
   }

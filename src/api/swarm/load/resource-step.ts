@@ -10,12 +10,16 @@ export interface TaskResources {
   /** How long its limit held it back, added up over the CPUs. */
   readonly throttledUs: number
   /**
-   * How long it was ready to run but had no CPU, at most the step's length. The kernel counts throttled time as waiting
-   * too. Undefined if the kernel does not tell.
+   * How long its threads were ready to run but had no CPU, at most the step's length or `cpuUs`, whichever is more. The
+   * kernel counts throttled time as waiting too. Undefined if it could not be measured.
    */
   readonly waitingUs: number | undefined
   /** Its memory at the step's end, without the page cache, which the kernel can reclaim. 0 if the task has ended. */
   readonly memoryBytes: number
+  /** Its page cache at the step's end. */
+  readonly cacheBytes: number
+  /** Pages that the kernel had evicted and read back for it. */
+  readonly refaults: number
   /** The most that it is known to have held during the step, also without the page cache. */
   readonly memoryPeakBytes: number
   /** Its processes that the kernel killed at the task's own memory limit. */
