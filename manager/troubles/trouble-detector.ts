@@ -85,10 +85,10 @@ export class TroubleDetector {
     cache: NodeReportCache,
     inventories: VolumeInventories,
   ): readonly Finding[] {
-    const servicesWithHttpErrors = [...context.open.values()].flatMap(({ kind, subject }) =>
-      kind === 'http-errors' && subject ? subject.name : [],
+    const watchedServices = [...context.open.values()].flatMap(({ kind, subject }) =>
+      (kind === 'http-errors' || kind === 'slow-responses') && subject ? subject.name : [],
     )
-    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), servicesWithHttpErrors)
+    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), watchedServices)
     this.#crashes.prune(context.nowMs)
     this.#notes = cpuNotes(context.view, reports)
     const summaries = this.#summariesOf(context.view)

@@ -14319,7 +14319,8 @@ export const SCHEMA = {
         "credential-expiring": 38,
         "run-stuck": 39,
         "program-hidden": 40,
-        "memory-kills": 42
+        "memory-kills": 42,
+        "slow-responses": 45
        }
       },
       "TroubleSeverity": {
@@ -14424,6 +14425,16 @@ export const SCHEMA = {
          "oneof": [
           "unanswered"
          ]
+        },
+        "_usuallyQuick": {
+         "oneof": [
+          "usuallyQuick"
+         ]
+        },
+        "_slowed": {
+         "oneof": [
+          "slowed"
+         ]
         }
        },
        "fields": {
@@ -14442,6 +14453,20 @@ export const SCHEMA = {
         "unanswered": {
          "type": "uint64",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usuallyQuick": {
+         "type": "uint64",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "slowed": {
+         "type": "uint64",
+         "id": 6,
          "options": {
           "proto3_optional": true
          }

@@ -43,6 +43,7 @@ export type TroubleKind =
   | 'run-stuck'
   | 'program-hidden'
   | 'memory-kills'
+  | 'slow-responses'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -100,6 +101,10 @@ export interface ResponseCount {
   readonly errors: number
   /** requests without a response, which are part of total */
   readonly unanswered?: number
+  /** responses on paths that are known to answer quickly */
+  readonly usuallyQuick?: number
+  /** of those, the ones that took many seconds */
+  readonly slowed?: number
 }
 
 /** What only a node knows. It goes with heartbeats, and is not stored. */

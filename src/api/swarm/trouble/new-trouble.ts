@@ -41,6 +41,7 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'route-broken',
   'certificate',
   'http-errors',
+  'slow-responses',
   'volume-failover',
   'data-expiring',
   'volume-lost',
