@@ -1,6 +1,7 @@
 import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
 import { hasManyFailures } from '../../src/api/swarm/trouble/failing-requests.ts'
 import { failuresOf, RESPONSE_COUNTS_MAX, SHORTAGES_MAX } from '../../src/api/swarm/trouble/host-troubles.ts'
+import { hasManySlowed } from '../../src/api/swarm/trouble/slow-responses.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { printableLine } from '../../src/base/text/printable.ts'
 
@@ -25,7 +26,7 @@ export class NodeReportCache {
 
   /**
    * Records the report of a heartbeat.
-   * @returns the services with many failed requests on some node. All nodes report them, to give the overall rate.
+   * @returns the services with many failed or slow requests on some node. All nodes report them, for the overall rate.
    */
   exchange(nodeId: string, report: NodeReport | undefined): readonly string[] {
     if (report === undefined) this.#reports.delete(nodeId)
@@ -59,14 +60,16 @@ export class NodeReportCache {
       }
       reports.set(nodeId, report)
       for (const count of report.responses) {
-        const { total = 0, errors = 0, unanswered = 0 } = sums.get(count.service) ?? {}
+        const { total = 0, errors = 0, unanswered = 0, usuallyQuick = 0, slowed = 0 } = sums.get(count.service) ?? {}
         sums.set(count.service, {
           ...count,
           total: total + count.total,
           errors: errors + count.errors,
           unanswered: unanswered + (count.unanswered ?? 0),
+          usuallyQuick: usuallyQuick + (count.usuallyQuick ?? 0),
+          slowed: slowed + (count.slowed ?? 0),
         })
-        if (hasManyFailures(count)) suspects.add(count.service)
+        if (hasManyFailures(count) || hasManySlowed(count)) suspects.add(count.service)
       }
     }
     const responses = [...sums.values()]

@@ -333,6 +333,23 @@ test('a site whose visitors get no answer is a trouble, and a few impatient visi
   assert.deepEqual(await reporting(3, 3), ['Requests to web get no answer: it hangs or is overloaded'])
 })
 
+test('a site whose quick pages have become slow is a trouble, until they are seen to be quick', async () => {
+  await using world = await watching([node('a'), routed('web', PLAIN)])
+  const reporting = async (ms: number, slowed: number, usuallyQuick: number): Promise<readonly string[]> => {
+    for (let left = ms; left > 0; left -= 5_000) {
+      const responses = [{ service: 'web', total: 100, errors: 0, slowed, usuallyQuick }]
+      world.watch.reports.exchange('a', { responses, backupFailure: '' })
+      await world.clock.advance(5_000)
+    }
+    return world.after(0)
+  }
+  const SLOW = ['Requests to web have become slow']
+  assert.deepEqual([await reporting(80_000, 40, 100), await reporting(80_000, 2, 2)], [[], []])
+  assert.deepEqual([await reporting(40_000, 90, 100), await reporting(40_000, 90, 100)], [[], SLOW])
+  assert.deepEqual([await reporting(80_000, 30, 100), await reporting(80_000, 0, 0)], [SLOW, SLOW])
+  assert.deepEqual(await reporting(40_000, 0, 100), [])
+})
+
 test("a stack's rollback after a failure is listed for twelve hours, and one by a user is not", async () => {
   const stack = (id: string, message: string, ageMs: number): Draft<StoreObject> => ({
     stack: {

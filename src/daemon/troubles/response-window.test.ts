@@ -94,3 +94,30 @@ test('visitors who never give up count once nothing is answered, unless the serv
   serve(1, [answered('/updates', 10, 300_000)])
   assert.equal(serve(30, [], 10), '')
 })
+
+/** The slowed responses that a node reports after these phases, each of so many equal steps. */
+function slowedAfter(...phases: readonly (readonly [steps: number, ...paths: readonly PathRequests[]])[]): number {
+  const { window, serve } = site()
+  for (const [steps, ...paths] of phases) serve(steps, paths)
+  return window.counts[0]?.slowed ?? 0
+}
+const [quick, slow] = [(path: string) => answered(path, 5), (path: string) => answered(path, 5, 15_000)]
+
+test('pages that were quick count as slowed, however long that lasts', () => {
+  assert.equal(slowedAfter([6, quick('/a'), quick('/b')], [500, slow('/a'), slow('/b')]), 30)
+  assert.equal(slowedAfter([6, quick('/app')], [3, slow('/app')]), 15)
+  assert.equal(slowedAfter([6, quick('/'), quick('/logo')], [3, slow('/'), quick('/logo')]), 15)
+  assert.equal(slowedAfter([1, slow('/')], [60, quick('/')], [3, slow('/')]), 15)
+})
+
+test('a site that has always been slow has not slowed, nor one that the daemon has hardly seen', () => {
+  assert.equal(slowedAfter([500, slow('/'), slow('/report')]), 0)
+  assert.equal(slowedAfter([60, answered('/', 5, 3_000)], [3, answered('/', 5, 6_000)]), 0)
+  assert.equal(slowedAfter([2, quick('/')], [60, slow('/')]), 0)
+})
+
+test('a report, or a long poll that was busy for a while, is no slow site', () => {
+  assert.equal(slowedAfter([60, quick('/'), quick('/report')], [3, quick('/'), slow('/report')]), 0)
+  assert.equal(slowedAfter([60, quick('/socket.io/')], [3, slow('/socket.io/')]), 0)
+  assert.equal(slowedAfter([3, slow('/updates')], [30, quick('/updates')], [3, slow('/updates')]), 0)
+})
