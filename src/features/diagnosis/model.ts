@@ -31,7 +31,7 @@ export interface ResourceFigures {
   /** The highest of any task. */
   readonly MemoryPeakBytes?: number
   readonly MemoryLimitBytes?: number
-  /** Processes killed at their task's memory limit. */
+  /** Processes killed at their task's memory limit. If a node gave no figures, 0 kills of either kind are absent. */
   readonly LimitKills?: number
   /** Processes killed because their host had no memory left. */
   readonly HostKills?: number
@@ -77,6 +77,9 @@ export type Cause =
   | 'busy-host'
   | 'database-lock'
   | 'database-limit'
+  /** A service that this one depends on is down, or is no database and at a limit. */
+  | 'dependency'
+  | 'packet-loss'
   | 'replica'
   | 'revision'
   | 'path'

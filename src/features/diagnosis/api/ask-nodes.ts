@@ -1,4 +1,4 @@
-import type { Node } from '../../../api/generated/objects.ts'
+import type { Node, Task } from '../../../api/generated/objects.ts'
 import { shownVersion, supports, versionNeeded } from '../../../api/swarm/capability.ts'
 import type { HostResources } from '../../../api/swarm/load/resource-step.ts'
 import { abortable } from '../../../base/async/abort.ts'
@@ -27,14 +27,21 @@ export class ClusterFigures {
   all = NO_SUMS
   /** Why a node's figures are missing, by its id. */
   readonly unread = new Map<string, UnreadNode>()
+  readonly #answered = new Set<string>()
 
   add(nodeId: string, serviceId: string, { recent, host, hour, series, tasks, paths }: NodeFigures): void {
+    this.#answered.add(nodeId)
     for (const [id, steps] of Object.entries(recent))
       this.recent.set(id, zip(this.recent.get(id) ?? [], steps, addSums))
     if (recent[serviceId]?.some(step => step?.tasks.some(({ usage }) => usage))) this.hosts.set(nodeId, host)
     this.hour = zip(this.hour, hour, (a, b) => totalOf([a, b]))
     this.series = zip(this.series, series, (a, b) => totalOf([a, b]))
     this.all = addSums(this.all, { tasks, paths })
+  }
+
+  /** Whether a task's node has given no figures. */
+  lacks({ nodeId }: Task): boolean {
+    return nodeId !== '' && !this.#answered.has(nodeId)
   }
 }
 

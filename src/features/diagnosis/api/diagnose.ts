@@ -6,14 +6,13 @@ import { isRouted } from '../../../api/swarm/http/read-http-routes.ts'
 import { OTHER_PATHS, percentileMs, type RequestCounts } from '../../../api/swarm/response-times.ts'
 import type { StackScope } from '../../../api/swarm/stack-scope.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
-import { isTaskLive } from '../../../api/swarm/task-state.ts'
+import { isJobMode, isTaskLive, isTaskServing, serviceMode } from '../../../api/swarm/task-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { managerCaller } from '../../../daemon/api/call-manager.ts'
 import { deployerTroubles } from '../../../daemon/troubles/deployer-troubles.ts'
 import { deployerControl } from '../../../http/access/deployer-control.ts'
 import { timeText } from '../../../http/convert/json-value.ts'
 import { control } from '../../../http/convert/rpc-error.ts'
-import type { ControlBackend } from '../../../http/routes/control-backend.ts'
 import {
   DIAGNOSIS_RANGES,
   type DeploymentFigures,
@@ -27,15 +26,16 @@ import type { ByAge } from '../node/read-figures.ts'
 import { isDatabaseTask } from '../node/record-figures.ts'
 import type { PathSums, Total } from '../node/sums.ts'
 import { askNodes } from './ask-nodes.ts'
+import { dependsOn } from './dependencies.ts'
 import type { Deployment } from './deployments.ts'
 import type { DiagnosisDeps } from './feature.ts'
-import { observe, type Subject } from './observe.ts'
+import { observe, type Peer, type Subject } from './observe.ts'
 import { verdictOf } from './rules.ts'
 
 /** In a larger cluster only the nodes with the ingress or a task are asked, so older figures may be missing. */
 const FEW_NODES = 32
 const PEERS_MAX = 100
-const DATABASES_MAX = 5
+const DEPENDENCIES_MAX = 10
 const DEPLOYMENTS_MAX = 50
 const PATHS_SHOWN = 20
 
@@ -54,21 +54,23 @@ export async function diagnose(
 ): Promise<Diagnosis> {
   const range = rangeOf(request.range ?? '1h')
   const { subject, revisions, involved } = await control(readSubject(request, deps, signal))
-  const { service, nodes, databases } = subject
+  const { service, nodes, dependencies } = subject
   const asked = nodes.filter(
     ({ id, status }) => involved.has(id) || (nodes.length <= FEW_NODES && status?.state === 'ready'),
   )
   const ageMs = Math.max(0, deps.clock.nowMs() - (service.meta?.createdAtMs ?? 0))
-  const query = { serviceId: service.id, databaseIds: [...databases.keys()], range, ageMs }
+  const query = { serviceId: service.id, databaseIds: dependencies.map(({ id }) => id), range, ageMs }
   const figures = await askNodes(asked, query, deps, signal)
   for (const id of figures.unread.keys()) if (!involved.has(id)) figures.unread.delete(id)
   const nowMs = deps.clock.nowMs()
   const seen = observe(subject, figures, nowMs)
+  const areAllRead = (taskIds: ReadonlySet<string>): boolean =>
+    !subject.tasks.some(task => taskIds.has(task.id) && figures.lacks(task))
   return {
     Service: { ID: service.id, Name: seen.name },
     IsRouted: seen.isRouted,
-    Recent: { Seconds: seen.windowMs / 1000, Figures: figuresOf(seen) },
-    Deployments: deploymentsToJson(seen.deployments, revisions).slice(-DEPLOYMENTS_MAX),
+    Recent: { Seconds: seen.windowMs / 1000, Figures: figuresOf(seen, seen.areKillsKnown) },
+    Deployments: deploymentsToJson(seen.deployments, revisions, areAllRead).slice(-DEPLOYMENTS_MAX),
     Tasks: seen.tasks.map(task => ({ ID: task.id, Name: task.name, Node: task.node, Figures: figuresOf(task) })),
     Paths: pathsToJson(seen.hourPaths),
     RecentPaths: pathsToJson(seen.paths),
@@ -84,7 +86,7 @@ function rangeOf(text: string): DiagnosisRange {
   throw new ShoalError('invalid-argument', 'bad-parameter', message)
 }
 
-/** @returns also the ids of the nodes that count the service's requests or run its tasks or databases */
+/** @returns also the ids of the nodes that count the service's requests or run its tasks or dependencies */
 async function readSubject(
   { service: name, scope }: DiagnosisRequest,
   deps: DiagnosisDeps,
@@ -101,43 +103,53 @@ async function readSubject(
     troublesOf(service, scope, deps, signal),
     stack === undefined ? undefined : visible.get('stack', stack, signal).catch(() => undefined),
   ])
-  const peers = await peersOf(service, services, visible, signal)
-  const databaseTasks = [...tasks.filter(isTaskLive), ...peers].filter(isDatabaseTask)
-  const databases = new Map(databaseTasks.map(task => [task.serviceId, task.serviceAnnotations?.name ?? '']))
+  const others = servicesBeside(service, services)
+  const ids = others.map(({ id }) => id)
+  const otherTasks = ids.length === 0 ? [] : await visible.list('task', { service: ids }, signal)
+  const liveTasks = [...tasks, ...otherTasks].filter(isTaskLive)
+  const peers = [service, ...others].map(each => peerOf(service, each, liveTasks))
+  const dependencies = peers.filter(({ isNeeded, isDatabase }) => isNeeded || isDatabase).slice(0, DEPENDENCIES_MAX)
+  const examined = new Set([service.id, ...dependencies.map(({ id }) => id)])
   const routed = hasHttpIngress(cluster) && isRouted(service.spec?.annotations?.labels ?? {})
   return {
     subject: {
-      ...{ service, tasks, peers, nodes, troubles },
+      ...{ service, tasks, peers, dependencies, nodes, troubles },
       isRouted: routed,
-      databases: new Map([...databases].slice(0, DATABASES_MAX)),
       maySee: id => scope === undefined || services.some(each => each.id === id),
     },
     revisions: stored?.revisions ?? [],
     involved: new Set([
-      ...[...tasks.filter(isTaskLive), ...databaseTasks].map(({ nodeId }) => nodeId),
+      ...liveTasks.filter(({ serviceId }) => examined.has(serviceId)).map(({ nodeId }) => nodeId),
       ...nodes.filter(node => routed && isIngressNode(cluster, node)).map(({ id }) => id),
     ]),
   }
 }
 
-/** The live tasks of the other services on a service's networks. Those of its own stack come first. */
-async function peersOf(
-  service: Service,
-  services: readonly Service[],
-  backend: Pick<ControlBackend, 'list'>,
-  signal: AbortSignal,
-): Promise<readonly Task[]> {
+/** The other services on a service's networks. Those of its own stack come first. */
+function servicesBeside(service: Service, services: readonly Service[]): readonly Service[] {
   const networksOf = ({ spec }: Service): readonly string[] => spec?.task?.networks.map(({ target }) => target) ?? []
   const own = new Set(networksOf(service))
   const isInStack = ({ spec }: Service): number =>
     Number(stackOf(spec?.annotations) === stackOf(service.spec?.annotations))
-  const ids = services
+  return services
     .filter(other => other.id !== service.id && networksOf(other).some(network => own.has(network)))
     .sort((a, b) => isInStack(b) - isInStack(a))
     .slice(0, PEERS_MAX)
-    .map(({ id }) => id)
-  const tasks = ids.length === 0 ? [] : await backend.list('task', { service: ids }, signal)
-  return tasks.filter(isTaskLive).sort((a, b) => ids.indexOf(a.serviceId) - ids.indexOf(b.serviceId))
+}
+
+function peerOf(service: Service, other: Service, liveTasks: readonly Task[]): Peer {
+  const tasks = liveTasks.filter(({ serviceId }) => serviceId === other.id)
+  const isLasting = other.id !== service.id && !isJobMode(serviceMode(other))
+  return {
+    id: other.id,
+    name: other.spec?.annotations?.name ?? '',
+    addresses: tasks.flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses)),
+    isDatabase: tasks.some(isDatabaseTask),
+    isNeeded: isLasting && dependsOn(service, other),
+    isDown: isLasting && !tasks.some(isTaskServing),
+    isStopped: other.spec?.replicated?.replicas === 0,
+    servingSinceMs: Math.min(...tasks.filter(isTaskServing).map(({ status }) => status?.appliedAtMs ?? 0)),
+  }
 }
 
 /** The service's troubles, and those that explain one. Its figures are worth showing even if the leader gives none. */
@@ -156,7 +168,11 @@ async function troublesOf(
   )
 }
 
-function deploymentsToJson(all: readonly Deployment[], revisions: readonly StackRevision[]): DeploymentFigures[] {
+function deploymentsToJson(
+  all: readonly Deployment[],
+  revisions: readonly StackRevision[],
+  areAllRead: (taskIds: ReadonlySet<string>) => boolean,
+): DeploymentFigures[] {
   return all.map((deployment, at) => {
     const afterMs = all[at - 1]?.atMs ?? 0
     const revision = revisions.findLast(({ createdAtMs }) => createdAtMs > afterMs && createdAtMs <= deployment.atMs)
@@ -165,7 +181,7 @@ function deploymentsToJson(all: readonly Deployment[], revisions: readonly Stack
     return {
       At: timeText(deployment.atMs),
       ...(isKnown && { Revision: revision.number }),
-      Figures: figuresOf(deployment),
+      Figures: figuresOf(deployment, areAllRead(deployment.taskIds)),
     }
   })
 }
@@ -195,9 +211,10 @@ function requestFiguresOf({ requests, errors, unanswered, times }: RequestCounts
   }
 }
 
-function figuresOf({ counts, usage }: Total): Figures {
+/** @param areKillsKnown false if a node with some of the tasks gave no figures, so that no kills prove nothing */
+function figuresOf({ counts, usage }: Total, areKillsKnown = true): Figures {
   if (usage === undefined) return requestFiguresOf(counts)
-  const { cpuLimit, memoryLimitBytes } = usage
+  const { cpuLimit, memoryLimitBytes, limitKills, hostKills } = usage
   return {
     ...requestFiguresOf(counts),
     CPUs: rounded(usage.cpuMs / Math.max(1, usage.observedMs)),
@@ -207,8 +224,7 @@ function figuresOf({ counts, usage }: Total): Figures {
     }),
     MemoryPeakBytes: usage.memoryPeakBytes,
     ...(memoryLimitBytes !== undefined && { MemoryLimitBytes: memoryLimitBytes }),
-    LimitKills: usage.limitKills,
-    HostKills: usage.hostKills,
+    ...((areKillsKnown || limitKills + hostKills > 0) && { LimitKills: limitKills, HostKills: hostKills }),
   }
 }
 

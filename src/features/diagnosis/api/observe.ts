@@ -4,7 +4,7 @@ import type { HostResources } from '../../../api/swarm/load/resource-step.ts'
 import { REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
 import { stackOf } from '../../../api/swarm/stack.ts'
 import { taskSlotText } from '../../../api/swarm/task-name.ts'
-import { isJobMode, isTaskServing, occupiesSlot, serviceMode } from '../../../api/swarm/task-state.ts'
+import { isJobMode, isTaskLive, isTaskServing, occupiesSlot, serviceMode } from '../../../api/swarm/task-state.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { printableLine } from '../../../base/text/printable.ts'
 import { DIAGNOSIS_RANGES, type UnreadNode } from '../model.ts'
@@ -14,15 +14,31 @@ import { hostnameOf, type ClusterFigures } from './ask-nodes.ts'
 import { deploymentsOf, type Deployment } from './deployments.ts'
 import { sumOf, windowSteps } from './window.ts'
 
+/** A service on one of the subject's networks, or the subject itself. */
+export interface Peer {
+  readonly id: string
+  readonly name: string
+  /** Those of its live tasks, with their prefix lengths. */
+  readonly addresses: readonly string[]
+  readonly isDatabase: boolean
+  /** The subject's spec shows that it depends on this service. */
+  readonly isNeeded: boolean
+  /** No task serves, and it is no job. */
+  readonly isDown: boolean
+  /** It is scaled to zero. */
+  readonly isStopped: boolean
+  /** Since when its oldest serving task has had that state; Infinity without one. */
+  readonly servingSinceMs: number
+}
+
 /** What the managers know of a service and its surroundings. */
 export interface Subject {
   readonly service: Service
   readonly isRouted: boolean
   readonly tasks: readonly Task[]
-  /** The running tasks of all services on its networks, other than the ingress network. */
-  readonly peers: readonly Task[]
-  /** The names of the databases among those, by service id. */
-  readonly databases: ReadonlyMap<string, string>
+  readonly peers: readonly Peer[]
+  /** The peers whose figures are read: those that it needs, and databases. */
+  readonly dependencies: readonly Peer[]
   readonly nodes: readonly Node[]
   readonly troubles: readonly Trouble[]
   /** Whether the caller may learn the name of a service, or with an empty id that of a container. */
@@ -53,8 +69,9 @@ export interface ObservedTask extends Total {
   readonly isCurrent: boolean
 }
 
-export interface ObservedDatabase extends Total {
-  readonly name: string
+export interface ObservedDependency extends Peer, Total {
+  /** Its tasks began to serve during the window, so it may have been down before. */
+  readonly isNew: boolean
   /** How long its sessions waited for locks, without those of other services. */
   readonly lockWaitMs: number
 }
@@ -74,11 +91,14 @@ export interface Observations extends Total {
   readonly lateTasks: readonly ObservedTask[]
   /** The names of serving tasks whose node has given no figures. */
   readonly unobserved: readonly string[]
+  /** Each node that had a task in the last two minutes has given figures. */
+  readonly areKillsKnown: boolean
   readonly paths: readonly PathSums[]
   readonly hourPaths: readonly PathSums[]
   /** Requests that were still waiting at the end of a step, added up over the steps. */
   readonly waiting: number
-  readonly databases: readonly ObservedDatabase[]
+  readonly dependencies: readonly ObservedDependency[]
+  readonly downPeers: readonly Peer[]
   readonly deployments: readonly Deployment[]
   /** The points of the last hour in which only the last deployment served, oldest first. */
   readonly sincePoints: readonly RequestCounts[]
@@ -102,6 +122,8 @@ export function observe(subject: Subject, figures: ClusterFigures, nowMs: number
       .map(step => step?.tasks.find(({ key }) => key === taskId)?.usage?.waitingMs ?? 0)
     return hostsOf(nodeId).filter((_, age) => 2 * (waits[age] ?? -1) >= Math.max(...waits))
   }
+  const isLate = (task: Task): boolean =>
+    isTaskLive(task) || nowMs - (task.status?.appliedAtMs ?? 0) < RECENT_STEPS * REQUEST_STEP_MS
   return {
     ...totalOf(window.tasks),
     ...{ isRouted, troubles, deployments },
@@ -113,10 +135,12 @@ export function observe(subject: Subject, figures: ClusterFigures, nowMs: number
     tasks: observedTasks(subject, window, current, whileWaiting),
     lateTasks: observedTasks(subject, late, current, hostsOf).filter(({ isCurrent }) => isCurrent),
     unobserved: serving.filter(({ id }) => !late.tasks.some(row => row.key === id && row.usage)).map(shortName),
+    areKillsKnown: !tasks.some(task => isLate(task) && figures.lacks(task)),
     paths: printablePaths(window),
     hourPaths: printablePaths(figures.all),
     waiting: window.waiting ?? 0,
-    databases: observedDatabases(subject, figures, steps),
+    dependencies: observedDependencies(subject, figures, steps, nowMs),
+    downPeers: subject.peers.filter(({ isDown }) => isDown),
     sincePoints: pointsAfter(deployments.at(-2)?.lastSeenMs ?? 0, figures.hour, nowMs),
     unread: [...figures.unread.values()].sort((a, b) => a.Node.localeCompare(b.Node)),
   }
@@ -169,17 +193,24 @@ function hostOf({ service, maySee }: Subject, recent: ByAge<HostResources>): Obs
 }
 
 /** Looks two steps further back, because a request is counted when it ends, which is after its wait. */
-function observedDatabases(subject: Subject, figures: ClusterFigures, steps: number): readonly ObservedDatabase[] {
-  const { service, peers, databases } = subject
+function observedDependencies(
+  subject: Subject,
+  figures: ClusterFigures,
+  steps: number,
+  nowMs: number,
+): readonly ObservedDependency[] {
+  const { service, peers, dependencies } = subject
   const othersAddresses = new Set(
     peers
-      .filter(({ serviceId }) => serviceId !== service.id)
-      .flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses.map(each => each.replace(/\/.*/, '')))),
+      .filter(({ id }) => id !== service.id)
+      .flatMap(({ addresses }) => addresses.map(each => each.replace(/\/.*/, ''))),
   )
-  return [...databases].map(([id, name]) => {
+  return dependencies.map(peer => {
+    const { id } = peer
     const { tasks, lockWaits = [] } = sumOf(figures.recent.get(id) ?? [], steps + 2)
     const own = lockWaits.filter(({ key }) => id === service.id || (key !== '' && !othersAddresses.has(key)))
-    return { ...totalOf(tasks), name, lockWaitMs: own.reduce((sum, { waitedMs }) => sum + waitedMs, 0) }
+    const isNew = id !== service.id && nowMs - peer.servingSinceMs < steps * REQUEST_STEP_MS
+    return { ...peer, ...totalOf(tasks), isNew, lockWaitMs: own.reduce((sum, { waitedMs }) => sum + waitedMs, 0) }
   })
 }
 

@@ -7,7 +7,7 @@ import type { Verdict } from '../model.ts'
 import { addSums, NO_SUMS, totalOf, type LockWait, type ServiceSums, type Usage } from '../node/sums.ts'
 import { ClusterFigures } from './ask-nodes.ts'
 import { deploymentsOf } from './deployments.ts'
-import { observe, type Subject } from './observe.ts'
+import { observe, type Peer, type Subject } from './observe.ts'
 import { verdictOf } from './rules.ts'
 
 const NOW_MS = 1_800_000_000_000
@@ -16,6 +16,8 @@ const IDLE: Usage = {
   ...{ memoryPeakBytes: 2 ** 25, limitKills: 0, hostKills: 0 },
 }
 const THROTTLED = { cpuLimit: 0.1, periods: 100, throttledPeriods: 95, throttledMs: 8_000, waitingMs: 8_200 }
+const THRASHING = { memoryLimitBytes: 2 ** 26, limitRefaults: 80_000 }
+const LOSSY = { segments: 100, retransmits: 20 }
 
 /** What one task did in one step. */
 interface Work {
@@ -35,6 +37,8 @@ interface Scene extends Partial<Subject> {
   readonly waiting?: number
   readonly database?: { readonly usage?: Partial<Usage>; readonly lockWaits?: readonly LockWait[] }
   readonly neighbourCpus?: number
+  /** The node wren did not answer. */
+  readonly hasSilentNode?: boolean
 }
 
 /** Tasks named `old…` are of the first deployment, and have ended. */
@@ -45,6 +49,20 @@ function taskOf(id: string, image = id.startsWith('old') ? 'v1' : 'v2', version 
     ...{ meta: { createdAtMs: version }, specVersion: version, spec: { container: { image } } },
     serviceAnnotations: { name: 'web' },
   })
+}
+
+function peer(name: string, facts: Partial<Peer>): Peer {
+  return {
+    id: name,
+    name,
+    addresses: [],
+    isDatabase: false,
+    isNeeded: false,
+    isDown: false,
+    isStopped: false,
+    servingSinceMs: 0,
+    ...facts,
+  }
 }
 
 function stepOf(work: readonly Work[], age: number): ServiceSums {
@@ -63,7 +81,7 @@ function stepOf(work: readonly Work[], age: number): ServiceSums {
   }, NO_SUMS)
 }
 
-function judge({ work, waiting = 0, database, neighbourCpus = 0.01, ...subject }: Scene): Verdict {
+function judge({ work, waiting = 0, database, neighbourCpus = 0.01, hasSilentNode, ...subject }: Scene): Verdict {
   const steps = Array.from({ length: 19 }, (_, age) => (age === 0 ? NO_SUMS : { ...stepOf(work(age), age), waiting }))
   const all = steps.reduce(addSums)
   const largestUsers = [{ name: 'hog', serviceId: 'hog', cpuUs: neighbourCpus * 1e7, memoryBytes: 2 ** 30 }]
@@ -75,12 +93,19 @@ function judge({ work, waiting = 0, database, neighbourCpus = 0.01, ...subject }
     hour: [0, 1, 2, 3, 4, 5].map(age => totalOf(steps.slice(3 * age, 3 * age + 3).flatMap(({ tasks }) => tasks))),
     ...{ isIncomplete: false, series: [], paths: all.paths ?? [], tasks: all.tasks },
   })
+  if (hasSilentNode) figures.unread.set('n2', { Node: 'wren', Reason: 'did not answer' })
   const whole: Subject = {
     service: make('Service', { id: 'web', spec: { annotations: { name: 'web' } } }),
     tasks: all.tasks.map(({ key }) => taskOf(key)),
     nodes: [make('Node', { id: 'n1', description: { hostname: 'tern' } })],
-    peers: [make('Task', { serviceId: 'other', networks: [{ addresses: ['10.0.1.9/24'] }] })],
-    ...{ isRouted: true, databases: new Map([['db', 'db']]), troubles: [], maySee: () => true, ...subject },
+    peers: [peer('other', { addresses: ['10.0.1.9/24'] })],
+    ...{
+      isRouted: true,
+      dependencies: [peer('db', { isDatabase: true })],
+      troubles: [],
+      maySee: () => true,
+      ...subject,
+    },
   }
   return verdictOf(observe(whole, figures, NOW_MS))
 }
@@ -90,12 +115,29 @@ const deployed = (before: Work, since: (age: number) => Work): Scene => ({
   work: age => [age > 14 ? { task: 'old1', requests: 100, ...before } : since(age)],
 })
 const lockedBy = (key: string): Pick<Scene, 'database'> => ({ database: { lockWaits: [{ key, waitedMs: 30_000 }] } })
+const busy = (...work: readonly Work[]): Scene => ({
+  ...always(...work.map(each => ({ ...each, usage: { waitingMs: 5_000, ...each.usage } }))),
+  neighbourCpus: 1.8,
+})
+const stoppedCache = (isNeeded: boolean): Pick<Scene, 'peers'> => ({
+  peers: [peer('cache', { isNeeded, isDown: true, isStopped: true })],
+})
 const crashLoop = make('Trouble', { title: 'Service web keeps crashing', cause: 'Exit status 1.', remedy: 'Read.' })
 
 const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[] = [
   ['fast answers are good news', always({}), /^none: Nothing is slow/],
   ['a few requests are no good news', { work: age => [{ requests: Number(age < 4) }] }, /^unknown: .*too few/],
   ['nor are pages that do not exist', always({ path: '' }), /^unknown: .*status 404/],
+  [
+    'a node that does not answer may have had the requests',
+    { ...always({ requests: 0 }), hasSilentNode: true },
+    /^unknown: .*figures are missing wren did not answer\.\D*$/,
+  ],
+  [
+    'and the kills',
+    { ...always({ requests: 0 }), isRouted: false, tasks: [taskOf('new1'), { ...taskOf('new2'), nodeId: 'n2' }] },
+    /^unknown: (?!.*no kill)/,
+  ],
   ['without a route nothing is known', { ...always({ requests: 0 }), isRouted: false }, /^unknown: .*no route/],
   [
     'a service without tasks has the words of its trouble',
@@ -133,6 +175,72 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
   ['computing', always({ ms: 600, usage: { cpuMs: 5_500 } }), /^application: .*it computes/],
   ['a kernel that does not tell the waiting', always({ ms: 600, usage: { waitingMs: undefined } }), /^unknown/],
   ['a task without figures', always({ ms: 600, usage: null }), /^unknown: .*web\.1 are unknown/],
+  [
+    'a little waiting on many cores',
+    always({ requests: 900, ms: 600, usage: { cpuMs: 80_000, waitingMs: 6_000 } }),
+    /^application/,
+  ],
+  [
+    'much waiting on many cores',
+    always({ requests: 900, ms: 600, usage: { cpuMs: 80_000, waitingMs: 80_000 } }),
+    /^busy-host/,
+  ],
+  [
+    'fast errors on a busy host',
+    busy({ requests: 6, errors: 6 }, { requests: 4, ms: 900 }),
+    /^application: .*requests fail \d+ of \d+ requests failed\. It is also slow: A neighbour/,
+  ],
+  ['slow errors on a busy host may be timeouts', busy({ ms: 900, errors: 6 }), /^unknown: .*also slow: A neighbour/],
+  [
+    'and so may those at a CPU limit',
+    always({ ms: 900, errors: 6, usage: THROTTLED }),
+    /^unknown: .*CPU limit of 0\.1/,
+  ],
+  [
+    'a few errors do not hide a CPU limit',
+    always({ requests: 20, ms: 900, errors: 1, usage: THROTTLED }),
+    /^cpu-limit/,
+  ],
+  [
+    'a failing path beside a slow one',
+    always({}, { path: '/a', ms: 900 }, { path: '/b', errors: 9 }),
+    /^path: .*fails: \/b/,
+  ],
+  [
+    'a dependency without replicas, on a busy host',
+    { ...busy({ ms: 900, errors: 6 }), ...stoppedCache(true) },
+    /^dependency: web depends on cache, .*no replicas/,
+  ],
+  [
+    'a stopped service that may not be needed',
+    { ...always({ errors: 6 }), ...stoppedCache(false) },
+    /^application: .*no task serves for cache/,
+  ],
+  [
+    'a stopped dependency beside a slow path',
+    { ...always({}, { path: '/a', ms: 900 }), ...stoppedCache(true) },
+    /^path/,
+  ],
+  [
+    'errors after a dependency has come back',
+    { ...always({ errors: 6 }), dependencies: [peer('db', { servingSinceMs: NOW_MS - 9_000 })] },
+    /^unknown: .*db has only just started/,
+  ],
+  ['a stopped dependency beside good answers', { ...always({}), ...stoppedCache(true) }, /^none/],
+  [
+    'a throttled dependency that is no database',
+    { ...always({ ms: 600 }), database: { usage: THROTTLED }, dependencies: [peer('db', { isNeeded: true })] },
+    /^dependency: .*CPU limit/,
+  ],
+  ['thrashing, on a busy host', busy({ ms: 900, usage: THRASHING }), /^memory-limit: .*thrashing .*64MiB/],
+  ['a few refaults', always({ ms: 900, usage: { ...THRASHING, limitRefaults: 900 } }), /^application/],
+  ['refaults beside fast answers', always({ usage: THRASHING }), /^none/],
+  ['a thrashing database', { ...always({ ms: 600 }), database: { usage: THRASHING } }, /^database-limit: .*thrashing/],
+  ['packet loss', always({ ms: 900, usage: LOSSY }), /^packet-loss: .* on tern .*120 of 600/],
+  ['some retransmissions', always({ ms: 900, usage: { segments: 1_000, retransmits: 20 } }), /^unknown: .*packets/],
+  ['a few retransmissions', always({ ms: 900, usage: { segments: 9_000, retransmits: 20 } }), /^application/],
+  ['packet loss beside fast answers', always({ usage: LOSSY }), /^none/],
+  ['all workers busy, on a busy host', busy({ ms: 15_000, usage: { waitingMs: 500 } }), /^application: .*waits/],
   ['a lock', { ...always({ unanswered: 10 }), ...lockedBy('10.0.1.5') }, /^database-lock/],
   [
     'a lock with patient visitors',

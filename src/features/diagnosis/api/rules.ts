@@ -1,28 +1,53 @@
 /** The rules that name one cause. docs/reference/diagnosis.md lists them in the same order. */
 import { doRequestsFail } from '../../../api/swarm/trouble/failing-requests.ts'
-import type { Trouble } from '../../../api/generated/troubles.ts'
 import { LONG_POLL_PATH } from '../../../api/swarm/http/long-polls.ts'
 import { OTHER_PATHS, percentileMs, REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
 import { counted, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
-import { binarySize } from '../../../base/human-size.ts'
-import { millisecondsText, percentText, type Cause, type Verdict } from '../model.ts'
+import { millisecondsText, percentText, type Verdict } from '../model.ts'
 import { responseMs, totalOf, type Usage } from '../node/sums.ts'
-import type { Neighbour, Observations, ObservedTask } from './observe.ts'
+import type { Observations, ObservedTask } from './observe.ts'
 import {
   BAD_SHARE,
   badRequests,
   busyMs,
   medianMs,
   SAMPLE_MIN,
-  SLOW_MS,
   slowRequests,
   trafficOf,
   without,
   type Traffic,
 } from './traffic.ts'
+import {
+  downPeersText,
+  errorText,
+  fromTrouble,
+  lostText,
+  medianText,
+  nameOf,
+  namesOf,
+  nodesOf,
+  processes,
+  raiseLimit,
+  refaultText,
+  retransmitText,
+  rollBack,
+  size,
+  slowText,
+  symptom,
+  unreadText,
+  verdict,
+  windowText,
+} from './verdict-texts.ts'
 
 /** Lost time is a cause if it is at least this share of the time that visitors waited. */
 const LOST_SHARE = 0.4
+/** Tasks are short of CPU only if they wait this share of the time that they compute: on many cores, waits add up. */
+const WAIT_TO_CPU_SHARE = 1 / 3
+/** The time that is taken as lost for each page that is read back from disk. */
+const REFAULT_MS = 0.2
+/** Packets are being lost if a task sends this share of its TCP segments again, and may be from the second. */
+const RETRANSMIT_SHARE = 0.03
+const DOUBTFUL_RETRANSMIT_SHARE = 0.01
 /** A neighbour is to blame if it has at least this share of the CPU time that its host uses. */
 const NEIGHBOUR_SHARE = 0.2
 /** A task or path stands out if its mean time, or its share of errors, is this many times that of the others. */
@@ -40,17 +65,21 @@ const RULES: readonly Rule[] = [
   fullHost,
   memoryLimit,
   down,
-  cpuLimit,
-  cpuShortage,
+  dependencyDown,
+  thrashing,
+  unlessFailing(cpuLimit),
+  unlessFailing(cpuShortage),
   databaseLock,
-  databaseLimit,
+  dependencyLimit,
+  packetLoss,
   unobservedTasks,
   oneReplica,
-  slowerRevision,
+  unlessFailing(slowerRevision),
   failingRevision,
   onePath,
   tooFewBadRequests,
-  application,
+  failingApplication,
+  slowApplication,
   tooFewRequests,
   noPageFound,
 ]
@@ -59,9 +88,25 @@ export function verdictOf(seen: Observations): Verdict {
   const traffic = trafficOf(seen)
   for (const rule of RULES) {
     const found = rule(seen, traffic)
-    if (found !== undefined) return found
+    if (found !== undefined) return traffic.isFailing ? withCpuShortage(found, seen, traffic) : found
   }
   return nothingIsSlow(seen, traffic)
+}
+
+/** Errors come before slowness: a busy host makes requests slow, but is seldom why they fail. */
+function unlessFailing(rule: Rule): Rule {
+  return (seen, traffic) => (traffic.isFailing ? undefined : rule(seen, traffic))
+}
+
+/** Adds to the cause of errors that the service is also short of CPU. */
+function withCpuShortage(found: Verdict, seen: Observations, traffic: Traffic): Verdict {
+  const shortage = cpuLimit(seen, traffic) ?? cpuShortage(seen, traffic)
+  if (shortage === undefined) return found
+  const evidence = [found.Evidence, `It is also slow: ${shortage.Title}.`]
+  const mayBeTimeouts = found.Cause === 'application' && traffic.counts.errors <= slowRequests(traffic.counts)
+  if (!mayBeTimeouts) return verdict(found.Cause, found.Title, evidence, found.Remedy)
+  const remedy = `${found.Remedy} If the errors are timeouts, the lack of CPU is their cause. ${shortage.Remedy}`
+  return verdict('unknown', 'I cannot tell whether requests fail because they are slow', evidence, remedy)
 }
 
 function fullHost(seen: Observations): Verdict | undefined {
@@ -110,6 +155,38 @@ function down({ name, isDown, desiredTasks, troubles }: Observations): Verdict |
     : verdict('down', `${name} is down`, ['None of its tasks is serving.'], `\`shoal service ps ${name}\` shows why.`)
 }
 
+/** Only while requests fail: a service that does without its dependency may be slow for another reason. */
+function dependencyDown(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const { counts, hasErrors, isHanging } = traffic
+  const missing = seen.downPeers.find(({ isNeeded }) => isNeeded)
+  if (missing === undefined || !(hasErrors || isHanging || doRequestsFail({ total: counts.requests, ...counts })))
+    return undefined
+  const { name, isStopped } = missing
+  return verdict(
+    'dependency',
+    `${seen.name} depends on ${name}, which is down`,
+    [isStopped ? `${name} has no replicas.` : `No task of ${name} is serving.`, symptom(seen, traffic)],
+    isStopped ? `\`shoal service scale ${name}=1\` starts one.` : `\`shoal service why ${name}\` shows why.`,
+  )
+}
+
+/** It comes before the rules about the CPU, because evicting and reading pages takes CPU time too. */
+function thrashing(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const held = tasksThatLose(seen, traffic, refaultMs)
+  const { usage } = totalOf(held)
+  if (usage?.memoryLimitBytes === undefined) return undefined
+  return verdict(
+    'memory-limit',
+    `${seen.name} is thrashing at its memory limit of ${size(usage.memoryLimitBytes)}`,
+    [
+      `${namesOf(held)} had to read ${refaultText(seen, usage)}.`,
+      'The limit also covers the page cache, which the memory peak leaves out.',
+      symptom(seen, traffic),
+    ],
+    raiseLimit(seen.name, 'memory', seen.stack),
+  )
+}
+
 function cpuLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
   const held = tasksThatLose(seen, traffic, ({ throttledMs }) => throttledMs)
   const { usage } = totalOf(held)
@@ -128,7 +205,7 @@ function cpuLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
 
 function cpuShortage(seen: Observations, traffic: Traffic): Verdict | undefined {
   const waitOf = ({ waitingMs = 0, throttledMs }: Usage): number => Math.max(0, waitingMs - throttledMs)
-  const held = tasksThatLose(seen, traffic, waitOf)
+  const held = tasksThatLose(seen, traffic, each => (waitOf(each) >= WAIT_TO_CPU_SHARE * each.cpuMs ? waitOf(each) : 0))
   const { usage } = totalOf(held)
   const [{ host, node } = {}] = held.toSorted((a, b) => slowRequests(b.counts) - slowRequests(a.counts))
   if (usage === undefined || host === undefined) return undefined
@@ -155,7 +232,7 @@ function databaseLock(seen: Observations, traffic: Traffic): Verdict | undefined
   if (seen.isRouted && !traffic.isSlow && !traffic.hasWaiting) return undefined
   // One sighting of one session may have been a moment's wait.
   const enoughMs = Math.max(1.5 * REQUEST_STEP_MS, LOST_SHARE * busyMs(traffic.counts, seen, traffic))
-  const database = seen.databases.find(({ lockWaitMs }) => lockWaitMs >= enoughMs)
+  const database = seen.dependencies.find(({ lockWaitMs }) => lockWaitMs >= enoughMs)
   if (database === undefined) return undefined
   return verdict(
     'database-lock',
@@ -169,45 +246,65 @@ function databaseLock(seen: Observations, traffic: Traffic): Verdict | undefined
   )
 }
 
-function databaseLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
+function dependencyLimit(seen: Observations, traffic: Traffic): Verdict | undefined {
   if (!traffic.isSlow && !traffic.hasErrors) return undefined
-  for (const { name, usage } of seen.databases) {
+  for (const { name, usage, isDatabase } of seen.dependencies) {
     if (usage === undefined || name === seen.name) continue
     const found = (what: string, evidence: string): Verdict =>
       verdict(
-        'database-limit',
-        `The database ${name} ${what}`,
+        isDatabase ? 'database-limit' : 'dependency',
+        isDatabase ? `The database ${name} ${what}` : `${seen.name} depends on ${name}, which ${what}`,
         [evidence, symptom(seen, traffic)],
         `\`shoal service why ${name}\` has its figures and the remedy.`,
       )
     const kills = usage.limitKills + usage.hostKills
     if (kills > 0) return found('is short of memory', `The kernel killed ${processes(kills)} of it.`)
-    if (traffic.isSlow && usage.throttledMs >= LOST_SHARE * busyMs(traffic.counts, seen, traffic))
+    if (!traffic.isSlow) continue
+    const largeMs = LOST_SHARE * busyMs(traffic.counts, seen, traffic)
+    if (refaultMs(usage) >= largeMs)
+      return found('is thrashing at its memory limit', `It had to read ${refaultText(seen, usage)}.`)
+    if (usage.throttledMs >= largeMs)
       return found('is held back by its CPU limit', `The limit stopped it ${lostText(seen, usage.throttledMs)}.`)
   }
   return undefined
 }
 
+function packetLoss(seen: Observations, traffic: Traffic): Verdict | undefined {
+  if (!traffic.isSlow) return undefined
+  const lossy = traffic.tasks.filter(({ usage }) => usage && isRetransmitting(usage, SAMPLE_MIN, RETRANSMIT_SHARE))
+  const { usage } = totalOf(lossy)
+  if (usage === undefined || !haveMostSlowRequests(lossy, traffic)) return undefined
+  return verdict(
+    'packet-loss',
+    `The network loses packets of ${seen.name} on ${nodesOf(lossy)}`,
+    [`${namesOf(lossy)} had to send ${retransmitText(seen, usage)}.`, symptom(seen, traffic)],
+    '`shoal network doctor` tests the paths between the nodes. The loss may also be on the way to another server.',
+  )
+}
+
 /** The rules below blame the application, which is fair only if those above could look at all tasks. */
 function unobservedTasks(seen: Observations, traffic: Traffic): Verdict | undefined {
   if (seen.unobserved.length === 0 || !(traffic.isSlow || traffic.hasErrors)) return undefined
-  const evidence = [
+  return figuresAreMissing(seen, [
     symptom(seen, traffic),
     `CPU and memory of ${someNames(seen.unobserved)} are unknown.`,
-    unreadText(seen),
-  ]
-  return verdict('unknown', 'I cannot tell: figures are missing', evidence, 'Ask again when every node gives figures.')
+  ])
+}
+
+function figuresAreMissing(seen: Observations, evidence: readonly (string | undefined)[]): Verdict {
+  const remedy = 'Ask again when every node gives figures.'
+  return verdict('unknown', 'I cannot tell: figures are missing', [unreadText(seen), ...evidence], remedy)
 }
 
 function oneReplica(seen: Observations, traffic: Traffic): Verdict | undefined {
   const tasks = traffic.tasks.filter(({ isCurrent }) => isCurrent)
-  const outlier = traffic.isSlow || traffic.hasErrors ? outlierOf(tasks, totalOf(tasks).counts) : undefined
+  const outlier = traffic.isSlow || traffic.hasErrors ? outlierOf(tasks, totalOf(tasks).counts, traffic) : undefined
   if (outlier === undefined) return undefined
   const { name, node, id } = outlier.row
   return verdict(
     'replica',
     `One replica ${outlier.fault}: ${name} on ${node}`,
-    [outlier.evidence, 'No limit and no shortage of CPU explains it.'],
+    [outlier.evidence, !traffic.isFailing && 'No limit and no shortage of CPU explains it.'],
     `Read its log with \`shoal service logs ${id}\`. \`shoal service restart ${seen.name}\` replaces it; ` +
       `if the fault stays on ${node}, look at that node's disk and network.`,
   )
@@ -244,6 +341,7 @@ function onePath(seen: Observations, traffic: Traffic): Verdict | undefined {
   const outlier = outlierOf(
     traffic.paths.filter(({ key }) => key !== OTHER_PATHS),
     traffic.counts,
+    traffic,
   )
   if (outlier === undefined) return undefined
   return verdict(
@@ -267,18 +365,33 @@ function tooFewBadRequests(seen: Observations, { counts, isHanging }: Traffic): 
   )
 }
 
-function application(seen: Observations, traffic: Traffic): Verdict | undefined {
+function failingApplication(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const { counts, hasErrors, isFailing, isSlow } = traffic
+  if (!hasErrors || (isSlow && !isFailing && seen.usage !== undefined)) return undefined
+  const started = seen.dependencies.find(({ isNew }) => isNew)
+  if (started !== undefined)
+    return verdict(
+      'unknown',
+      `I cannot tell: ${started.name} has only just started`,
+      [symptom(seen, traffic), 'They may have failed while it was down.'],
+      `Ask again in a minute, or read \`shoal service logs ${seen.name}\`.`,
+    )
+  const fault = doRequestsFail({ total: counts.requests, ...counts }) ? 'requests fail' : 'some requests get errors'
+  const called = someNames(seen.dependencies.flatMap(({ name }) => (name === seen.name ? [] : name)))
+  return verdict(
+    'application',
+    `In the application: ${fault}`,
+    [symptom(seen, traffic), downPeersText(seen)],
+    `Read \`shoal service logs ${seen.name}\`${called && `, also for errors from ${called}`}.`,
+  )
+}
+
+function slowApplication(seen: Observations, traffic: Traffic): Verdict | undefined {
+  if (!traffic.isSlow || seen.usage === undefined) return undefined
   const logs = `\`shoal service logs ${seen.name}\``
-  const fault = doRequestsFail({ total: traffic.counts.requests, ...traffic.counts })
-    ? 'requests fail'
-    : 'some requests get errors'
-  if (!traffic.isSlow || seen.usage === undefined)
-    return traffic.hasErrors
-      ? verdict('application', `In the application: ${fault}`, [symptom(seen, traffic)], `Read ${logs}.`)
-      : undefined
   const { cpuMs, waitingMs } = seen.usage
   const waitedMs = traffic.tasks.reduce((sum, { counts }) => sum + busyMs(counts, seen, traffic), 0)
-  const evidence = [symptom(seen, traffic), `Its tasks computed ${lostText(seen, cpuMs)}.`]
+  const evidence = [symptom(seen, traffic), `Its tasks computed ${lostText(seen, cpuMs)}.`, downPeersText(seen)]
   if (cpuMs >= LOST_SHARE * waitedMs)
     return verdict(
       'application',
@@ -289,9 +402,16 @@ function application(seen: Observations, traffic: Traffic): Verdict | undefined 
   if (waitingMs === undefined)
     return verdict(
       'unknown',
-      'I cannot tell: the kernel does not say how long tasks wait for a CPU',
+      'I cannot tell: how long its tasks wait for a CPU could not be measured',
       evidence,
       `Compare the nodes' load in the dashboard, and read ${logs}.`,
+    )
+  if (isRetransmitting(seen.usage, 2, DOUBTFUL_RETRANSMIT_SHARE))
+    return verdict(
+      'unknown',
+      'I cannot tell whether the application waits or the network loses packets',
+      [...evidence, `They had to send ${retransmitText(seen, seen.usage)}.`],
+      `Run \`shoal network doctor\`, and read ${logs}.`,
     )
   const remedy = `Look at what it calls (a database, another service, a disk), its number of workers, and ${logs}.`
   return verdict('application', 'In the application: it waits rather than computes', evidence, remedy)
@@ -301,7 +421,8 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
   if (counts.requests >= REQUESTS_MIN && !isSlow) return undefined
   const trouble = seen.troubles.find(({ severity }) => severity === 'critical')
   if (trouble !== undefined) return fromTrouble(trouble)
-  const resources = seen.usage && 'The last two minutes had no kill for memory, and no heavy throttling.'
+  const resources =
+    seen.usage && seen.areKillsKnown && 'The last two minutes had no kill for memory, and no heavy throttling.'
   if (!seen.isRouted)
     return verdict(
       'unknown',
@@ -309,14 +430,11 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
       ['Only requests through the ingress are timed.', resources, unreadText(seen)],
       'Ask about the service that visitors reach; `shoal ingress ls` lists those.',
     )
+  if (seen.unread.length > 0) return figuresAreMissing(seen, ['The other nodes counted too few requests.'])
   return verdict(
     'unknown',
     'I cannot tell: too few requests',
-    [
-      `It had ${counted(counts.requests, 'request')} in ${windowText(seen)}, and I need ${REQUESTS_MIN}.`,
-      resources,
-      unreadText(seen),
-    ],
+    [`It had ${counted(counts.requests, 'request')} in ${windowText(seen)}, and I need ${REQUESTS_MIN}.`, resources],
     'Use the site, and ask again in 20 seconds. If requests do not arrive, `shoal ingress check` says why.',
   )
 }
@@ -365,15 +483,26 @@ function tasksThatLose(
       (isBlind || responseMs(counts) > 0) &&
       lostMs(usage) >= LOST_SHARE * busyMs(counts, seen, traffic),
   )
-  return isBlind || 2 * slowRequests(totalOf(losing).counts) >= slowRequests(totalOf(traffic.tasks).counts)
-    ? losing
-    : []
+  return isBlind || haveMostSlowRequests(losing, traffic) ? losing : []
+}
+
+function haveMostSlowRequests(tasks: readonly ObservedTask[], traffic: Traffic): boolean {
+  return 2 * slowRequests(totalOf(tasks).counts) >= slowRequests(totalOf(traffic.tasks).counts)
+}
+
+function isRetransmitting({ segments = 0, retransmits = 0 }: Usage, countMin: number, share: number): boolean {
+  return retransmits >= Math.max(countMin, share * segments)
+}
+
+function refaultMs({ limitRefaults = 0 }: Usage): number {
+  return limitRefaults * REFAULT_MS
 }
 
 /** The one task or path that is slow, or fails, while the others together do not. */
 function outlierOf<Row extends { readonly counts: RequestCounts }>(
   rows: readonly Row[],
   all: RequestCounts,
+  { isFailing }: Traffic,
 ): { readonly row: Row; readonly fault: string; readonly evidence: string } | undefined {
   for (const row of rows.toSorted((a, b) => responseMs(b.counts) - responseMs(a.counts))) {
     const others = without(all, row.counts)
@@ -382,7 +511,7 @@ function outlierOf<Row extends { readonly counts: RequestCounts }>(
       bad >= Math.max(SAMPLE_MIN, BAD_SHARE * row.counts.requests) &&
       amount(row.counts) > amount(others) &&
       amount(row.counts) / row.counts.requests >= (OUTLIER_FACTOR * amount(others)) / others.requests
-    if (standsOut(slowRequests(row.counts), responseMs)) {
+    if (!isFailing && standsOut(slowRequests(row.counts), responseMs)) {
       const evidence = `${slowText(row.counts)} there, and ${slowRequests(others)} of ${others.requests} elsewhere.`
       return { row, fault: 'is slow', evidence }
     }
@@ -396,89 +525,6 @@ function outlierOf<Row extends { readonly counts: RequestCounts }>(
   return undefined
 }
 
-function verdict(
-  cause: Cause,
-  title: string,
-  evidence: readonly (string | false | undefined)[],
-  remedy: string,
-): Verdict {
-  return { Cause: cause, Title: title, Evidence: evidence.filter(Boolean).join(' '), Remedy: remedy }
-}
-
-function fromTrouble({ title, cause, remedy }: Trouble): Verdict {
-  return verdict('trouble', title, [cause], remedy)
-}
-
-/** What visitors got. */
-function symptom(seen: Observations, { counts, isHanging, isSlow }: Traffic): string | undefined {
-  if (!seen.isRouted) return undefined
-  if (isHanging) return 'Requests are waiting, and next to none is answered.'
-  if (isSlow) return `${slowText(counts)}.`
-  return counts.errors > 0 ? `${errorText(counts)} failed.` : 'Some requests are still waiting.'
-}
-
-function slowText(counts: RequestCounts): string {
-  return `${slowRequests(counts)} of ${counted(counts.requests, 'request')} took over ${SLOW_MS}ms or got no answer`
-}
-
-function raiseLimit(name: string, resource: 'memory' | 'cpu', stack: string | undefined): string {
-  const command = `\`shoal service update --limit-${resource} ${resource === 'cpu' ? 'CPUS' : 'SIZE'} ${name}\``
-  const key = `deploy.resources.limits.${resource === 'cpu' ? 'cpus' : 'memory'}`
-  return stack === undefined
-    ? `Raise the limit: ${command}.`
-    : `Raise \`${key}\` in the stack's file, or for now: ${command}.`
-}
-
-function rollBack({ name, stack }: Observations): string {
-  return stack === undefined
-    ? `\`shoal service rollback ${name}\` undoes it.`
-    : `\`shoal service rollback ${name}\` undoes it for this service, and \`shoal stack rollback ${stack}\` for all.`
-}
-
-function unreadText({ unread }: Observations): string {
-  return unread
-    .slice(0, 3)
-    .map(({ Node, Reason }) => `${Node} ${Reason}.`)
-    .join(' ')
-}
-
-function lostText(seen: Observations, ms: number): string {
-  return `for ${millisecondsText(ms)} in ${windowText(seen)}, summed over tasks and CPUs`
-}
-
-function windowText({ windowMs }: Observations): string {
-  return `the last ${windowMs / 1000} seconds`
-}
-
-function medianText(counts: RequestCounts): string {
-  const ms = medianMs(counts)
-  return ms === Infinity ? 'longer than visitors wait' : millisecondsText(ms)
-}
-
 function errorShare({ errors, requests }: RequestCounts): number {
   return errors / Math.max(1, requests)
-}
-
-function errorText({ errors, requests }: RequestCounts): string {
-  return `${errors} of ${counted(requests, 'request')}`
-}
-
-function nameOf({ name }: Neighbour): string {
-  return name ?? 'a workload outside your stacks'
-}
-
-function namesOf(tasks: readonly ObservedTask[]): string {
-  return someNames(tasks.map(({ name }) => name))
-}
-
-function nodesOf(tasks: readonly ObservedTask[]): string {
-  return someNames(tasks.flatMap(({ node }) => node || [])) || 'A node'
-}
-
-function processes(count: number): string {
-  return count === 1 ? '1 process' : `${count} processes`
-}
-
-function size(bytes: number): string {
-  return binarySize(bytes, 3)
 }

@@ -6,6 +6,7 @@ import {
   REQUEST_STEP_MS,
   type RequestCounts,
 } from '../../../api/swarm/response-times.ts'
+import { doRequestsFail } from '../../../api/swarm/trouble/failing-requests.ts'
 import { responseMs, totalOf, type PathSums } from '../node/sums.ts'
 import type { Observations, ObservedTask } from './observe.ts'
 
@@ -29,6 +30,8 @@ export interface Traffic {
   readonly isHanging: boolean
   readonly isSlow: boolean
   readonly hasErrors: boolean
+  /** Errors matter more than slowness: they are enough for a trouble, or outnumber the slow requests. */
+  readonly isFailing: boolean
 }
 
 export function trafficOf(seen: Observations): Traffic {
@@ -45,11 +48,13 @@ export function trafficOf(seen: Observations): Traffic {
   })
   const hasWaiting = seen.waiting > 0 && known.size === 0
   const isHanging = hasWaiting && seen.waiting >= BAD_MIN && countTimes(counts.times) < SAMPLE_MIN
+  const { requests: total, errors } = counts
+  const hasErrors = isOften(errors, counts)
   return {
-    ...{ counts, tasks, longPolls, hasWaiting, isHanging },
+    ...{ counts, tasks, longPolls, hasWaiting, isHanging, hasErrors },
     paths: seen.paths.filter(path => !isLongPoll(path)),
     isSlow: isHanging || isOften(slowRequests(counts), counts),
-    hasErrors: isOften(counts.errors, counts),
+    isFailing: hasErrors && (doRequestsFail({ total, errors }) || errors > slowRequests(counts)),
   }
 }
 
@@ -94,11 +99,11 @@ export function isOften(count: number, { requests }: RequestCounts): boolean {
 }
 
 /** An overloaded site also takes long, so time alone counts only beside other answers, in tasks that are idle. */
-function longPollsOf({ hourPaths, counts, paths, usage, databases }: Observations): ReadonlySet<string> {
+function longPollsOf({ hourPaths, counts, paths, usage, dependencies }: Observations): ReadonlySet<string> {
   const polls = longPollsAmong(hourPaths.map(path => pathHistory(path.key, path.counts)))
   const others = without(counts, totalOf(paths.filter(({ key }) => polls.includes(key))).counts)
   const isIdle = usage !== undefined && usage.cpuMs + (usage.waitingMs ?? usage.throttledMs) < usage.observedMs / 2
-  const isUnlocked = databases.every(({ lockWaitMs }) => lockWaitMs <= REQUEST_STEP_MS)
+  const isUnlocked = dependencies.every(({ lockWaitMs }) => lockWaitMs <= REQUEST_STEP_MS)
   const isPlausible = countTimes(others.times) >= SAMPLE_MIN && isIdle && isUnlocked
   return new Set(polls.filter(path => isPlausible || LONG_POLL_PATH.test(path)))
 }

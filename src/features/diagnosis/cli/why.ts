@@ -61,7 +61,8 @@ type Row = readonly [name: string, figures: Figures]
 
 export function describeDiagnosis(diagnosis: Diagnosis, nowMs: number): string {
   const { Service, IsRouted, Recent, Deployments, Tasks, RecentPaths, UnreadNodes, Verdict } = diagnosis
-  const columns = [...(IsRouted ? REQUEST_COLUMNS : []), ...RESOURCE_COLUMNS]
+  const requestColumns = UnreadNodes.length === 0 ? REQUEST_COLUMNS : REQUEST_COLUMNS.map(unknownWithoutRequests)
+  const columns = [...(IsRouted ? requestColumns : []), ...RESOURCE_COLUMNS]
   const since = Deployments.at(-1)
   const before = Deployments.at(-2)
   const window = `last ${Recent.Seconds}s`
@@ -84,6 +85,11 @@ export function describeDiagnosis(diagnosis: Diagnosis, nowMs: number): string {
   ]
     .filter(Boolean)
     .join('\n\n')
+}
+
+/** A node that gave no figures may have had all the requests. */
+function unknownWithoutRequests({ heading, cell }: Column): Column {
+  return { heading, cell: figures => (figures.Requests === 0 ? '-' : cell(figures)) }
 }
 
 function describeVerdict({ Cause, Title, Evidence, Remedy }: Verdict): string {

@@ -11,7 +11,7 @@ const TIERS: Readonly<Record<DiagnosisRange, Tier>> = { '1h': HOUR, '24h': DAY, 
 
 export interface FiguresQuery {
   readonly serviceId: string
-  /** Services of which only the recent steps are wanted. */
+  /** Its databases and other dependencies, of which only the recent steps are wanted. */
   readonly databaseIds: readonly string[]
   readonly range: DiagnosisRange
   /** How long the service has existed. Older steps are not read. */

@@ -12,11 +12,14 @@ import type { AgentDeps, NodeService } from '../../../daemon/node-feature.ts'
 import { sha256Hex } from '../../../system/sha256.ts'
 import { figuresFolder, KeptFigures, type NewFigures } from './kept-figures.ts'
 import type { LockWait, ServiceSums, TaskOrigin, TaskSums } from './sums.ts'
+import { TcpMeter, type TcpCounts } from './tcp-meter.ts'
 
 /** Steps that may wait for a slow disk. Further ones are dropped. */
 const PENDING_MAX = 32
 /** The processes of a database task that are examined in each step. */
 const SESSIONS_MAX = 500
+/** A task is at its memory limit from this share of it, with its page cache. */
+const AT_LIMIT_SHARE = 0.8
 /** The title of a PostgreSQL session that waits for a lock. Captures its client's address, unless it is local. */
 const WAITING_SESSION = /^postgres: .* (?:([^\s(]+)\(\d+\)|\[local\]) [A-Za-z ]*waiting[\0 ]*$/
 
@@ -25,6 +28,7 @@ export class FigureRecorder implements NodeService {
   readonly #deps: AgentDeps
   readonly #kept: KeptFigures
   readonly #mutex = new Mutex()
+  readonly #tcp = new TcpMeter()
   #subscriptions: readonly Disposable[] = []
   #pending = 0
   #isFailing = false
@@ -70,12 +74,15 @@ export class FigureRecorder implements NodeService {
 
   async #resourceFigures({ atMs, durationMs, host, tasks }: ResourceStep): Promise<NewFigures> {
     const known = new Map(this.#deps.tasks().map(task => [task.id, task]))
+    const pidOf = ({ taskId }: TaskResources): number => known.get(taskId)?.status?.container?.pid ?? 0
+    // A task that has not run has sent nothing.
+    const sent = await this.#tcp.measure(tasks.filter(({ cpuUs }) => cpuUs > 0).map(pidOf))
     const services = new Map<string, ServiceSums>()
     for (const [serviceId, used] of groupBy(tasks, task => task.serviceId)) {
       if (serviceId === '') continue
       const pids = used.flatMap(({ taskId }) => this.#databasePids(known.get(taskId)))
       services.set(serviceId, {
-        tasks: used.map(each => usageSums(each, known.get(each.taskId), { atMs, durationMs })),
+        tasks: used.map(each => usageSums(each, known.get(each.taskId), sent.get(pidOf(each)), { atMs, durationMs })),
         ...(pids.length > 0 && { lockWaits: lockWaitsIn(await titlesOf(pids), durationMs) }),
       })
     }
@@ -138,10 +145,12 @@ function countsOf({ requests, errors, unanswered, times, totalMs }: RequestCount
 function usageSums(
   used: TaskResources,
   task: Task | undefined,
+  sent: TcpCounts | undefined,
   { atMs, durationMs }: Pick<ResourceStep, 'atMs' | 'durationMs'>,
 ): TaskSums {
   const { periods, throttledPeriods, memoryPeakBytes, limitKills, hostKills } = used
   const { nanoCpus = 0, memoryBytes = 0 } = task?.spec?.resources?.limits ?? {}
+  const isAtLimit = memoryBytes > 0 && used.memoryBytes + used.cacheBytes >= AT_LIMIT_SHARE * memoryBytes
   const usage = {
     ...{ periods, throttledPeriods, memoryPeakBytes, limitKills, hostKills },
     observedMs: Math.round(durationMs),
@@ -150,6 +159,8 @@ function usageSums(
     waitingMs: used.waitingUs === undefined ? undefined : Math.round(used.waitingUs / 1000),
     cpuLimit: nanoCpus / 1e9 || undefined,
     memoryLimitBytes: memoryBytes || undefined,
+    limitRefaults: (isAtLimit && used.refaults) || undefined,
+    ...sent,
   }
   return { key: used.taskId, lastSeenMs: Math.round(atMs), usage, origin: task && originOfTask(task) }
 }

@@ -12,13 +12,18 @@ export interface Usage {
   readonly periods: number
   readonly throttledPeriods: number
   readonly throttledMs: number
-  /** Includes the throttled time. Absent if the kernel does not tell. */
+  /** Includes the throttled time. Absent if it could not be measured. */
   readonly waitingMs?: number | undefined
   readonly memoryPeakBytes: number
   readonly limitKills: number
   readonly hostKills: number
   readonly cpuLimit?: number | undefined
   readonly memoryLimitBytes?: number | undefined
+  /** Pages that were evicted and read back while the task was at its memory limit. Absent if there were none. */
+  readonly limitRefaults?: number | undefined
+  /** TCP segments that the task sent for the first time, and again. Absent if there were none, or none were counted. */
+  readonly segments?: number | undefined
+  readonly retransmits?: number | undefined
 }
 
 /** What assigns a task to a deployment. */
@@ -120,13 +125,20 @@ function addUsage(a: Usage, b: Usage): Usage {
     periods: a.periods + b.periods,
     throttledPeriods: a.throttledPeriods + b.throttledPeriods,
     throttledMs: a.throttledMs + b.throttledMs,
-    waitingMs: combine(a.waitingMs, b.waitingMs, (x, y) => x + y),
+    waitingMs: combine(a.waitingMs, b.waitingMs, plus),
     memoryPeakBytes: Math.max(a.memoryPeakBytes, b.memoryPeakBytes),
     limitKills: a.limitKills + b.limitKills,
     hostKills: a.hostKills + b.hostKills,
     cpuLimit: combine(a.cpuLimit, b.cpuLimit, Math.max),
     memoryLimitBytes: combine(a.memoryLimitBytes, b.memoryLimitBytes, Math.max),
+    limitRefaults: combine(a.limitRefaults, b.limitRefaults, plus),
+    segments: combine(a.segments, b.segments, plus),
+    retransmits: combine(a.retransmits, b.retransmits, plus),
   }
+}
+
+function plus(a: number, b: number): number {
+  return a + b
 }
 
 function combine<T>(a: T | undefined, b: T | undefined, add: (a: T, b: T) => T): T | undefined {

@@ -58,7 +58,7 @@ export function DiagnosisCharts({ diagnosis }: { readonly diagnosis: Diagnosis }
   const requests = (
     <>
       <a class="link" href={requestsLink(Service.Name, 'all')}>
-        {counted(Requests, 'request')}
+        {Requests === 0 && diagnosis.UnreadNodes.length > 0 ? 'not counted' : counted(Requests, 'request')}
       </a>
       <Failures service={Service.Name} figures={Recent.Figures} />
     </>

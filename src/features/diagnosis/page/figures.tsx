@@ -28,7 +28,7 @@ const REQUEST_MEASURES: readonly Measure[] = [
 const RESOURCE_MEASURES: readonly Measure[] = [
   { name: 'Throttled', textOf: ({ Throttled }) => optional(Throttled, percent) },
   { name: 'Memory peak', textOf: ({ MemoryPeakBytes }) => optional(MemoryPeakBytes, size) },
-  { name: 'Kills', textOf: figures => optional(figures.MemoryPeakBytes, () => `${killsOf(figures)}`) },
+  { name: 'Kills', textOf: figures => optional(figures.LimitKills, () => `${killsOf(figures)}`) },
 ]
 
 function optional(value: number | undefined, print: (value: number) => string): string | undefined {
