@@ -8,6 +8,7 @@
 #                                checkout   Debian 12 with this checkout, as it is built, in /opt/shoal, and this
 #                                           machine's node and docker (default)
 #                                debian12, debian13, crowded, in-use, arm64: see machine-image.sh
+#                              A further word cpus=N gives it N CPUs instead of 2. Another size needs a real boot
 #   machine.sh exec I CMD…     run a command there as root; standard input goes along
 #   machine.sh put I FILE… FOLDER   copy files there
 #   machine.sh kernel I OPTION…   add to its kernel's command line, from the next boot on
@@ -31,6 +32,7 @@ checkout=$(cd "$here/../.." && pwd)
 lan="$LAB-lan"
 key="$SHOAL_MACHINES/key"
 MIB=1024
+CPUS=2
 # A busy machine emulates so slowly that a service may take minutes to start.
 KERNEL_OPTIONS='root=/dev/vda rw net.ifnames=0 mitigations=off systemd.default_timeout_start_sec=900'
 # A panic reboots, which ends qemu. It would otherwise spin, while the lab waits for an answer.
@@ -76,6 +78,7 @@ fail_boot() {
 power_on() {
   local i=$1 store=$SHOAL_MACHINES/${2/checkout/crowded} dir mib=$3 disk=$4 second=$LAB_DIR/$2.second
   dir=$(folder "$1"); choose_qemu "$2"; shift 4
+  local cpus; cpus=$(cat "$dir/cpus" 2>/dev/null || echo $CPUS)
   if ! ip -n "$lan" link show "t$i" >/dev/null 2>&1; then
     ip -n "$lan" tuntap add "t$i" mode tap
     ip -n "$lan" link set "t$i" master br0 up
@@ -84,7 +87,7 @@ power_on() {
   [ -e "$second" ] || truncate -s 1G "$second"
   rm -f "$dir/pid"
   # A reboot ends qemu, so that its moment can be seen.
-  ip netns exec "$lan" setsid "${qemu[@]}" -accel tcg,thread=multi,tb-size=512 -smp 2 \
+  ip netns exec "$lan" setsid "${qemu[@]}" -accel tcg,thread=multi,tb-size=512 -smp "$cpus" \
     -m "$mib" -nodefaults -vga none -display none -no-reboot -pidfile "$dir/pid" -serial "file:$dir/console" \
     -kernel "$store/kernel" -initrd "$store/initrd" \
     -append "$KERNEL_OPTIONS console=$console $(cat "$dir/kernel-options" 2>/dev/null)" \
@@ -176,7 +179,9 @@ END
 
 boot() {
   local i=$1 kind=checkout mib=$MIB word dir store; dir=$(folder "$1"); shift
-  for word; do case $word in [0-9]*) mib=$word ;; *) kind=$word ;; esac; done
+  for word; do
+    case $word in [0-9]*) mib=$word ;; cpus=*) mkdir -p "$dir"; echo "${word#*=}" >"$dir/cpus" ;; *) kind=$word ;; esac
+  done
   ! is_on "$i" || { echo "machine $i is on already" >&2; exit 1; }
   [ "$(uname -m)" = x86_64 ] || { echo 'whole machines are made for x86_64 only' >&2; exit 1; }
   [ ! -e "$dir/kind" ] || kind=$(cat "$dir/kind")
@@ -203,7 +208,7 @@ boot() {
     qemu-img create -q -f qcow2 -b "$store/booted.disk" -F qcow2 "$dir/disk"
     ip -n "$lan" link set br0 type bridge fdb_flush
     local incoming=(-incoming "exec:cat $store/booted.memory")
-    [ "$mib" = $MIB ] || incoming=()
+    [[ $mib = "$MIB" && ! -e $dir/cpus ]] || incoming=()
     start $NEWBORN "$i" "$kind" "$mib" "$dir/disk" -monitor none "${incoming[@]}" </dev/null
     christen "$i" "$kind"
     exec 8>&-

@@ -41,6 +41,10 @@ export class Machines implements AsyncDisposable {
     if (hasRegistry) await DebianRegistry.start(lab, 1, { address: '10.99.0.1', port: 5000 })
     return new Machines(lab, areContainers)
   }
+  /** Whole machines beside the hosts of a lab, whose disposal removes them. */
+  static in(lab: Lab): Machines {
+    return new Machines(lab, false)
+  }
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#lab[Symbol.asyncDispose]()
   }
@@ -87,6 +91,15 @@ export class Machines implements AsyncDisposable {
     return underHttpLoad(this.#lab, options, action)
   }
 
+  /** Starts the daemon on a machine of the kind checkout, as the unit `shoal`, and waits until it answers. */
+  async startCheckout(machine: number, flags = ''): Promise<void> {
+    await this.sh(
+      machine,
+      `systemd-run -q --collect --unit shoal -p KillMode=process \\
+        /opt/shoal/deploy/bin/shoal daemon -H $DOCKER_HOST ${flags}
+      until curl -sf --unix-socket /run/shoal.sock http://shoal/_ping; do systemctl is-active -q shoal; sleep 1; done`,
+    )
+  }
   /** Installs the Debian package with apt-get. */
   async install(machine: number): Promise<void> {
     await this.machine(['put', machine, await packageFile(), '/tmp/shoal.deb'])

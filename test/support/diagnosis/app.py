@@ -2,10 +2,14 @@
 import base64
 import hashlib
 import itertools
+import mmap
 import os
+import random
+import resource
+import socket
 import threading
 import time
-from urllib.parse import parse_qs
+from urllib.parse import parse_qs, urlparse
 
 import psycopg2
 
@@ -14,6 +18,10 @@ TABLE = os.environ.get("TABLE")
 RELEASE = os.environ.get("RELEASE", "1")
 WORK_S = float(os.environ.get("WORK_MS", "0")) / 1000
 DELAY_S = float(os.environ.get("DELAY_MS", "0")) / 1000
+CACHE = urlparse(os.environ.get("CACHE_URL", ""))
+FILES_MAX = 256
+catalog_lock = threading.Lock()
+leaked = []
 local = threading.local()
 numbers = itertools.count(1)
 
@@ -31,6 +39,35 @@ def count_rows():
         return cursor.fetchone()[0]
 
 
+def ask_cache():
+    with socket.create_connection((CACHE.hostname, CACHE.port), timeout=2) as cache:
+        cache.sendall(b"PING\r\n")
+        assert cache.recv(16).startswith(b"+PONG")
+
+
+def search_catalog():
+    """Reads from a file that is larger than the memory limit. One at a time, which spares the other services."""
+    with catalog_lock:
+        if not is_on("thrashing"):
+            return
+        with open("/tmp/catalog", "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as catalog:
+            for _ in range(1000):
+                catalog[random.randrange(len(catalog))]
+
+
+def leak_descriptors():
+    """Leaves enough of them to accept connections, and too few for the templates of two pages in three."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (FILES_MAX, FILES_MAX))
+    while len(leaked) < FILES_MAX - 80:
+        leaked.append(open("/dev/null", "rb"))
+    if next(numbers) % 3:
+        try:
+            len([open(__file__, "rb") for _ in range(100)])
+        except OSError as error:
+            # gunicorn would take an OSError for one of the connection, and send no response.
+            raise RuntimeError("cannot read the templates") from error
+
+
 def page(path, query):
     end = time.thread_time() + WORK_S
     while time.thread_time() < end:
@@ -38,6 +75,16 @@ def page(path, query):
     time.sleep(DELAY_S + float(query.get("ms", ["0"])[0]) / 1000)
     if is_on("replica") or (is_on("path") and path == "/report"):
         time.sleep(0.9)
+    if is_on("workers"):
+        time.sleep(15)
+    if is_on("thrashing"):
+        search_catalog()
+    if is_on("descriptors"):
+        leak_descriptors()
+    else:
+        leaked.clear()
+    if CACHE.hostname:
+        ask_cache()
     if is_on("memory") and next(numbers) % 10 == 0:
         # On a full host, the kernel is to choose this worker.
         with open("/proc/self/oom_score_adj", "w") as score:

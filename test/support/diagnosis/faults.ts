@@ -1,35 +1,47 @@
-/** Eight faults that can be planted side by side, each in a service of its own. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+/** Thirteen faults that can be planted side by side, each in a service of its own. */
+import { existsSync, writeFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
+import type { Cause } from '../../../src/features/diagnosis/model.ts'
 import { eventually } from '../until.ts'
+import { LAB_IMAGES, labPlacement, type Placement } from './placement.ts'
 import { appService, Shop, type AppOptions } from './shop.ts'
 
-export const FAULTS = [
-  'cpu-limit',
-  'neighbour',
-  'memory-limit',
-  'full-host',
-  'replica',
-  'revision',
-  'path',
-  'database-lock',
-] as const
-export type Fault = (typeof FAULTS)[number]
-export const SERVICES = ['web', 'api', 'search', 'media', 'cart', 'account', 'catalog', 'orders']
+/** Each fault with its right verdict. */
+export const CAUSES = {
+  'cpu-limit': 'cpu-limit',
+  neighbour: 'neighbour',
+  'memory-limit': 'memory-limit',
+  'full-host': 'full-host',
+  replica: 'replica',
+  revision: 'revision',
+  path: 'path',
+  'database-lock': 'database-lock',
+  thrashing: 'memory-limit',
+  descriptors: 'application',
+  dependency: 'dependency',
+  'packet-loss': 'packet-loss',
+  workers: 'application',
+} as const satisfies Readonly<Record<string, Cause>>
+export type Fault = keyof typeof CAUSES
+export const FAULTS = Object.keys(CAUSES) as readonly Fault[]
+export const SERVICES = 'web api search media cart account catalog orders archive export login feed mail'.split(' ')
 
-/** The host that is short of CPU and memory. Visitors come through host 1, and all else runs on host 2. */
-const SMALL_HOST = 3
-const IS_CGROUP_V2 = existsSync('/sys/fs/cgroup/cgroup.controllers')
+const ON_SMALL_HOST: readonly Fault[] = ['neighbour', 'full-host']
 const PATIENCE_MS = 5_000
-const WAIT_MS = 120_000
+/** The visitors of the service whose workers are all busy wait for their pages. */
+const LONG_PATIENCE_MS = 120_000
+const WAIT_MS = 240_000
+const ENCODERS = 9
 
 /** What each service is like without its fault, and what the faults that come by `shoal up` change. */
 const HEALTHY: Partial<Record<Fault, AppOptions>> = {
   'cpu-limit': { environment: { WORK_MS: '40' } },
-  neighbour: { host: SMALL_HOST, environment: { WORK_MS: '35' } },
+  neighbour: { environment: { WORK_MS: '35' } },
   'memory-limit': { limits: { memory: '96M' } },
-  'full-host': { host: SMALL_HOST, limits: { memory: '1G' } },
+  'full-host': { limits: { memory: '1G' } },
   replica: { replicas: 3 },
+  thrashing: { limits: { memory: '64M' } },
+  dependency: { environment: { CACHE_URL: 'redis://cache:6379' } },
 }
 const DEPLOYED: Partial<Record<Fault, AppOptions>> = {
   'cpu-limit': { limits: { cpus: '0.07' } },
@@ -38,33 +50,46 @@ const DEPLOYED: Partial<Record<Fault, AppOptions>> = {
 
 const DATABASE = {
   image: 'postgres:15',
-  pull_policy: 'never',
   environment: { POSTGRES_USER: 'shop', POSTGRES_PASSWORD: 'shop' },
   volumes: ['data:/var/lib/postgresql/data'],
-  deploy: { placement: { constraints: ['node.hostname==h2'] }, update_config: { monitor: '1s' } },
 }
+const CACHE = { image: 'redis:7', command: 'redis-server --protected-mode no' }
+/** Synced piece by piece, since unwritten pages could get it killed. */
+const WRITE_CATALOG = `import os
+with open("/tmp/catalog", "wb", 0) as file:
+    for _ in range(32): file.write(b"x" * 4 * 2**20); os.fdatasync(file)`
+const LOSE_PACKETS = `add table ip loss; add chain ip loss in { type filter hook input priority 0; };
+  add rule ip loss in iif != lo numgen random mod 4 0 drop`
 
-/** A shop of eight gunicorn services and PostgreSQL, with about ten requests a second. */
+/** A shop of thirteen gunicorn services, PostgreSQL and Redis, with about fifteen requests a second. */
 export class FaultyShop implements AsyncDisposable {
   readonly shop: Shop
+  readonly #placement: Placement
   readonly #services: readonly string[]
   readonly #planted = new Set<Fault>()
 
-  private constructor(shop: Shop, services: readonly string[]) {
+  private constructor(shop: Shop, placement: Placement, services: readonly string[]) {
     this.shop = shop
+    this.#placement = placement
     this.#services = services
   }
 
-  /** @param services the service for each of FAULTS */
+  /** On a lab of three hosts. @param services the service for each of FAULTS */
   static async start(lab: string, services: readonly string[] = SERVICES): Promise<FaultyShop> {
-    const faulty = new FaultyShop(await Shop.start(lab, [[], ['python', 'postgres'], ['python']]), services)
+    const shop = await Shop.start(lab, LAB_IMAGES)
     try {
-      await faulty.#open()
-      return faulty
+      return await FaultyShop.open(shop, labPlacement(shop), services)
     } catch (error) {
-      await faulty[Symbol.asyncDispose]()
+      await shop[Symbol.asyncDispose]()
       throw error
     }
+  }
+
+  /** Deploys the healthy services, and sends visitors. */
+  static async open(shop: Shop, placement: Placement, services: readonly string[] = SERVICES): Promise<FaultyShop> {
+    const faulty = new FaultyShop(shop, placement, services)
+    await faulty.#open()
+    return faulty
   }
 
   serviceOf(fault: Fault): string {
@@ -78,32 +103,26 @@ export class FaultyShop implements AsyncDisposable {
     await setImmediate()
     await this.#deploy()
     if (fault in DEPLOYED) return
-    if (fault === 'neighbour') {
-      // The quota confines the busy loops, and makes the host a small one.
-      this.#limit('cpu', IS_CGROUP_V2 ? 'cpu.max' : 'cpu.cfs_quota_us', '70000')
-      return this.#createNeighbour('batch_encoder', 9, 'bash', '-c', 'while :; do :; done')
-    }
-    if (fault === 'database-lock') {
-      const lock = `BEGIN; LOCK TABLE ${this.serviceOf(fault)}; SELECT pg_sleep(7200)`
-      return this.#exec('db', ['--detach'], 'psql', '-U', 'shop', '-c', lock)
-    }
-    if (fault === 'full-host') {
-      const hold = 'import time; held = b"x" * 150 * 2**20; open("/tmp/held", "w"); time.sleep(7200)'
-      await this.#createNeighbour('batch_importer', 1, 'python3', '-c', hold)
-      const usedBytes = (): number =>
-        Number(
-          readFileSync(this.#cgroupFile('memory', IS_CGROUP_V2 ? 'memory.current' : 'memory.usage_in_bytes'), 'utf8'),
-        )
-      const importer = await this.#container(SMALL_HOST, 'batch_importer')
-      await eventually(
-        'the neighbour has its memory',
-        WAIT_MS,
-        () => this.shop.lab.ok(SMALL_HOST, 'exec', importer, 'ls', '/tmp/held'),
-        1000,
-      )
-      this.#limit('memory', IS_CGROUP_V2 ? 'memory.max' : 'memory.limit_in_bytes', String(usedBytes() + 80 * 2 ** 20))
-    }
+    if (fault === 'neighbour') return this.#placement.favour(await this.makeBusy())
+    if (fault === 'dependency') return this.#scaleCache(0)
+    if (fault === 'packet-loss') return this.#nft(fault, LOSE_PACKETS)
+    if (fault === 'database-lock')
+      return this.#sql(`BEGIN; LOCK TABLE ${this.serviceOf(fault)}; SELECT pg_sleep(7200)`, '--detach')
+    if (fault === 'full-host') await this.#fillSmallHost()
+    if (fault === 'thrashing') await this.#inTask(fault, `docker exec $task python3 -c '${WRITE_CATALOG}'`)
     await this.#switch(fault, 'touch')
+  }
+
+  /** Keeps all CPUs of the small host busy, until the fault `neighbour` is mended. @returns the busy containers */
+  async makeBusy(): Promise<readonly string[]> {
+    const encoders = (): Promise<readonly string[]> => this.#containers(this.#placement.small, 'batch_encoder')
+    if ((await encoders()).length === 0)
+      await this.#createNeighbour('batch_encoder', ENCODERS, 'bash', '-c', 'while :; do :; done')
+    const allRun = async (): Promise<readonly string[] | undefined> => {
+      const ids = await encoders()
+      return ids.length === ENCODERS ? ids : undefined
+    }
+    return eventually('the busy loops run', WAIT_MS, allRun, 1000)
   }
 
   async mend(fault: Fault): Promise<void> {
@@ -125,16 +144,18 @@ export class FaultyShop implements AsyncDisposable {
       await eventually(
         'the busy loops end',
         WAIT_MS,
-        async () => (await this.#containers(SMALL_HOST, 'batch_encoder')).length === 0 || undefined,
+        async () => (await this.#containers(this.#placement.small, 'batch_encoder')).length === 0 || undefined,
         1000,
       )
-      return this.#limit('cpu', IS_CGROUP_V2 ? 'cpu.max' : 'cpu.cfs_quota_us', IS_CGROUP_V2 ? 'max' : '-1')
+      return this.#placement.favour([])
     }
+    if (fault === 'dependency') return this.#scaleCache(1)
+    if (fault === 'packet-loss') return this.#nft(fault, 'delete table ip loss')
     if (fault === 'database-lock')
       return this.#sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
     await this.#switch(fault, 'rm')
     if (fault !== 'full-host') return
-    this.#limit('memory', IS_CGROUP_V2 ? 'memory.max' : 'memory.limit_in_bytes', IS_CGROUP_V2 ? 'max' : '-1')
+    await this.#limitMemory('$none')
     await lab.ok(1, 'service', 'rm', 'batch_importer')
   }
 
@@ -146,13 +167,15 @@ export class FaultyShop implements AsyncDisposable {
     const { shop } = this
     await this.#deploy()
     // On a busy machine, the lab's tasks together would otherwise get the CPU time of one process.
-    const weight = IS_CGROUP_V2 ? `${shop.lab.name}-lab/cpu.weight` : `cpu/${shop.lab.name}-lab/cpu.shares`
-    writeFileSync(`/sys/fs/cgroup/${weight}`, IS_CGROUP_V2 ? '2000' : '20480')
+    const isV2 = existsSync('/sys/fs/cgroup/cgroup.controllers')
+    const weight = isV2 ? `${shop.lab.name}-lab/cpu.weight` : `cpu/${shop.lab.name}-lab/cpu.shares`
+    writeFileSync(`/sys/fs/cgroup/${weight}`, isV2 ? '2000' : '20480')
     await this.#sql(this.#services.map(name => `CREATE TABLE ${name} (id int);`).join(' '))
     for (const fault of FAULTS) {
       const paths = fault === 'path' ? ['/', '/items', '/report'] : ['/', '/items']
+      const patienceMs = fault === 'workers' ? LONG_PATIENCE_MS : PATIENCE_MS
       shop.every(fault === 'replica' || fault === 'path' ? 600 : 1000, async number => {
-        const response = await shop.visit(1, this.serviceOf(fault), paths[number % paths.length] ?? '/', PATIENCE_MS)
+        const response = await shop.visit(1, this.serviceOf(fault), paths[number % paths.length] ?? '/', patienceMs)
         response.resume()
       })
     }
@@ -161,50 +184,92 @@ export class FaultyShop implements AsyncDisposable {
   async #deploy(): Promise<void> {
     const serviceFor = (fault: Fault): readonly [string, object] => {
       const name = this.serviceOf(fault)
-      const options = { host: 2, ...HEALTHY[fault], ...(this.#planted.has(fault) && DEPLOYED[fault]) }
+      const options = {
+        hostname: this.#hostOf(fault),
+        ...HEALTHY[fault],
+        ...(this.#planted.has(fault) && DEPLOYED[fault]),
+      }
       return [name, appService(name, { ...options, environment: { ...options.environment, TABLE: name } })]
     }
+    const placed = {
+      pull_policy: 'never',
+      deploy: {
+        placement: { constraints: [`node.hostname==${this.#placement.data}`] },
+        update_config: { monitor: '1s' },
+      },
+    }
     await this.shop.up(() => ({
-      services: { db: DATABASE, ...Object.fromEntries(FAULTS.map(serviceFor)) },
+      services: {
+        db: { ...DATABASE, ...placed },
+        cache: { ...CACHE, ...placed },
+        ...Object.fromEntries(FAULTS.map(serviceFor)),
+      },
       volumes: { data: {} },
     }))
   }
 
-  /** Switches a fault of app.py in the first task of its service. */
+  #hostOf(fault: Fault): string {
+    return ON_SMALL_HOST.includes(fault) ? this.#placement.small : this.#placement.others
+  }
+
+  /** Switches a fault of app.py. */
   async #switch(fault: Fault, command: 'touch' | 'rm'): Promise<void> {
     const file = fault === 'full-host' || fault === 'memory-limit' ? 'memory' : fault
-    await this.#exec(this.serviceOf(fault), [], command, `/tmp/${file}`)
+    await this.#inTask(fault, `docker exec $task ${command} /tmp/${file}`)
   }
 
-  async #sql(statements: string): Promise<void> {
-    await this.#exec('db', [], 'psql', '-U', 'shop', '-c', statements)
+  async #nft(fault: Fault, commands: string): Promise<void> {
+    await this.#inTask(fault, `nsenter -n -t "$(docker inspect -f {{.State.Pid}} $task)" nft '${commands}'`)
   }
 
-  async #exec(service: string, flags: readonly string[], ...command: readonly string[]): Promise<void> {
-    const host = HEALTHY[FAULTS[this.#services.indexOf(service)] ?? 'path']?.host ?? 2
-    await this.shop.lab.ok(host, 'exec', ...flags, await this.#container(host, `shop_${service}`), ...command)
+  /** Runs a script on the host of a fault, where `$task` is the container of its service's first task. */
+  async #inTask(fault: Fault, script: string): Promise<void> {
+    const host = this.#hostOf(fault)
+    await this.#placement.sh(host, `task=${await this.#container(host, `shop_${this.serviceOf(fault)}`)}\n${script}`)
   }
 
-  async #container(host: number, service: string): Promise<string> {
+  async #sql(statements: string, flag = ''): Promise<void> {
+    const { data } = this.#placement
+    const database = await this.#container(data, 'shop_db')
+    await this.#placement.sh(data, `docker exec ${flag} ${database} psql -U shop -c "${statements}"`)
+  }
+
+  async #scaleCache(replicas: number): Promise<void> {
+    await this.shop.lab.ok(1, 'service', 'scale', '--detach', `shop_cache=${replicas}`)
+  }
+
+  async #container(host: string, service: string): Promise<string> {
     return eventually(`${service} runs`, WAIT_MS, async () => (await this.#containers(host, `${service}.1`))[0], 1000)
   }
 
-  async #containers(host: number, prefix: string): Promise<readonly string[]> {
-    return (await this.shop.lab.ok(host, 'ps', '-q', '-f', `name=^${prefix}\\.`)).match(/\S+/g) ?? []
+  async #containers(host: string, prefix: string): Promise<readonly string[]> {
+    return (await this.#placement.sh(host, `docker ps -q --no-trunc -f 'name=^${prefix}\\.'`)).match(/\S+/g) ?? []
   }
 
   async #createNeighbour(name: string, replicas: number, ...command: readonly string[]): Promise<void> {
-    const place = `--replicas ${replicas} --constraint node.hostname==h${SMALL_HOST}`
+    const place = `--replicas ${replicas} --constraint node.hostname==${this.#placement.small}`
     const flags = `-d --no-resolve-image --stop-signal KILL ${place}`
     await this.shop.lab.ok(1, 'service', 'create', '--name', name, ...flags.split(' '), 'python:3.11-slim', ...command)
   }
 
-  #limit(controller: 'cpu' | 'memory', file: string, value: string): void {
-    writeFileSync(this.#cgroupFile(controller, file), value)
+  async #fillSmallHost(): Promise<void> {
+    const { small } = this.#placement
+    const hold = 'import time; held = b"x" * 150 * 2**20; open("/tmp/held", "w"); time.sleep(7200)'
+    await this.#createNeighbour('batch_importer', 1, 'python3', '-c', hold)
+    const isHeld = `docker exec ${await this.#container(small, 'batch_importer')} ls /tmp/held`
+    await eventually('the neighbour has its memory', WAIT_MS, () => this.#placement.sh(small, isHeld), 1000)
+    await this.#limitMemory('$(($(cat $used) + 80 * 2**20))')
   }
 
-  /** A file of the cgroup that holds the small host's containers. */
-  #cgroupFile(controller: 'cpu' | 'memory', file: string): string {
-    return `/sys/fs/cgroup/${IS_CGROUP_V2 ? '' : `${controller}/`}${this.shop.lab.name}-lab/h${SMALL_HOST}/${file}`
+  /** Limits all containers of the small host. @param limit may use `$none`, and the file `$used` */
+  async #limitMemory(limit: string): Promise<void> {
+    const { small, cgroup } = this.#placement
+    await this.#placement.sh(
+      small,
+      `cd /sys/fs/cgroup
+      if [ -e cgroup.controllers ]; then cd ${cgroup}; file=memory.max used=memory.current none=max
+      else cd memory/${cgroup}; file=memory.limit_in_bytes used=memory.usage_in_bytes none=-1; fi
+      echo ${limit} >$file`,
+    )
   }
 }

@@ -1,5 +1,6 @@
 /** A cluster with the HTTP ingress, on which `shoal up` deploys app.py, and its visitors. */
 import assert from 'node:assert/strict'
+import { setMaxListeners } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { Agent, get, type IncomingMessage } from 'node:http'
 import { Socket } from 'node:net'
@@ -19,14 +20,14 @@ const { sockets } = createLinuxNetworkKernel()
 const GATE = '10.99.0.1:7443'
 
 export interface AppOptions {
-  readonly host?: number
+  readonly hostname?: string
   readonly replicas?: number
   readonly environment?: Readonly<Record<string, string>>
   readonly limits?: Readonly<Record<string, string>>
 }
 
 /** A Compose service that serves app.py as `NAME.test`. */
-export function appService(name: string, { host, replicas = 1, environment, limits }: AppOptions): object {
+export function appService(name: string, { hostname, replicas = 1, environment, limits }: AppOptions): object {
   return {
     image: 'python:3.11-slim',
     pull_policy: 'never',
@@ -39,7 +40,7 @@ export function appService(name: string, { host, replicas = 1, environment, limi
       labels: { 'shoal.http': `${name}.test`, 'shoal.http.port': '8000', 'shoal.http.tls': 'off' },
       resources: { limits },
       update_config: { monitor: '1s' },
-      ...(host !== undefined && { placement: { constraints: [`node.hostname==h${host}`] } }),
+      ...(hostname !== undefined && { placement: { constraints: [`node.hostname==${hostname}`] } }),
     },
   }
 }
@@ -56,13 +57,14 @@ export class Shop implements AsyncDisposable {
 
   private constructor(lab: Lab, certificate: string) {
     this.lab = lab
+    setMaxListeners(0, this.#closing.signal)
     this.#certificate = certificate
     this.project = new LabProject(lab, 'shop')
     this.project.save(readFileSync('test/support/diagnosis/app.py', 'utf8'), 'app.py')
   }
 
   /** @param images the images of each host, from the first on */
-  static async start(name: string, images: readonly (readonly ('python' | 'postgres')[])[]): Promise<Shop> {
+  static async start(name: string, images: readonly (readonly ('python' | 'postgres' | 'redis')[])[]): Promise<Shop> {
     const lab = await Lab.up(name, 0, { idleHosts: images.length, images: false })
     try {
       const [cert, key] = labCertificate(lab.folder, ['10.99.0.1'])

@@ -10,7 +10,7 @@ const VISITS = 12
 
 test("the figures outlive a daemon's restart, and a node that does not answer is named", async () => {
   await using shop = await Shop.start('shoalfigures', [[], ['python']])
-  await shop.up(() => ({ services: { web: appService('web', { host: 2 }) } }))
+  await shop.up(() => ({ services: { web: appService('web', { hostname: 'h2' }) } }))
   for (let visit = 0; visit < VISITS; visit++) (await shop.visit(2, 'web', '/', WAIT_MS)).resume()
   const counted = async (): Promise<Figures | undefined> => {
     const figures = (await shop.why('web')).Deployments[0]?.Figures

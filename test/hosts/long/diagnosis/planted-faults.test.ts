@@ -1,8 +1,9 @@
-/** `shoal service why` names eight faults of a real shop. `ROUNDS=3` repeats them; `DRAFT=1` prints them. */
+/** `shoal service why` names thirteen faults of a real shop. `ROUNDS=3` repeats them; `DRAFT=1` prints them. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import type { TroublesJson } from '../../../../src/api/engine/trouble-json.ts'
 import { shoalOk } from '../../../support/dashboard-lab.ts'
-import { FAULTS, FaultyShop, type Fault } from '../../../support/diagnosis/faults.ts'
+import { CAUSES, FAULTS, FaultyShop, type Fault } from '../../../support/diagnosis/faults.ts'
 import { dispose } from '../../../support/dispose.ts'
 import { eventually } from '../../../support/until.ts'
 
@@ -20,6 +21,11 @@ const WORDS: Readonly<Record<Fault, RegExp>> = {
   revision: /^before [^]*^since [^]*^Cause: The last deployment made shop_account slower\.$/m,
   path: /^\/report [^]*^Cause: One path is slow: \/report\.$/m,
   'database-lock': /^Cause: shop_orders waits for a lock in the database shop_db\.$/m,
+  thrashing: /^Cause: shop_archive is thrashing at its memory limit of 64MiB\.$/m,
+  descriptors: /^Cause: In the application: requests fail\.$/m,
+  dependency: /^Cause: shop_login depends on shop_cache, which is down\.\n.*no replicas/m,
+  'packet-loss': /^Cause: The network loses packets of shop_feed on h2\.$/m,
+  workers: /^Cause: In the application: it waits rather than computes\.$/m,
 }
 
 let faulty: FaultyShop
@@ -51,8 +57,17 @@ async function whyAs(token: string, service: string): Promise<string> {
   return stdout + stderr
 }
 
+async function slowSiteTrouble(service: string): Promise<string | undefined> {
+  const { Troubles } = await faulty.shop.read<TroublesJson>('/shoal/troubles')
+  return Troubles.find(({ Title }) => Title === `Requests to ${service} have become slow`)?.Kind
+}
+
 test('nothing is blamed in the healthy shop', async () => {
   await Promise.all(FAULTS.map(fault => secondsUntil(fault, 'none', CLEARED_WITHIN_MS)))
+  // A site counts as quick after a minute of prompt responses.
+  const isKnown = async (): Promise<true | undefined> =>
+    ((await faulty.shop.why(faulty.serviceOf('workers'))).Deployments[0]?.Figures.Requests ?? 0) >= 70 || undefined
+  await eventually('the shop has had visitors for a minute', CLEARED_WITHIN_MS, isKnown, POLL_MS)
 })
 
 for (let round = 1; round <= ROUNDS; round++)
@@ -62,8 +77,13 @@ for (let round = 1; round <= ROUNDS; round++)
         const service = `shop_${faulty.serviceOf(fault)}`
         await faulty.plant(fault)
         try {
-          t.diagnostic(`${fault}: named after ${await secondsUntil(fault, fault, NAMED_WITHIN_MS)} s`)
+          t.diagnostic(`${fault}: named after ${await secondsUntil(fault, CAUSES[fault], NAMED_WITHIN_MS)} s`)
           assert.match(await whyAs(viewer, service), WORDS[fault])
+          if (fault === 'workers')
+            assert.equal(
+              await eventually('it is a trouble', CLEARED_WITHIN_MS, () => slowSiteTrouble(service), POLL_MS),
+              'slow-responses',
+            )
           if (fault === 'neighbour' || fault === 'full-host') {
             assert.match(await whyAs(deployer, service), /^(?![^]*batch_)[^]*a workload outside your stacks/)
             assert.match(await whyAs(deployer, fault === 'neighbour' ? 'batch_encoder' : 'batch_importer'), /not found/)

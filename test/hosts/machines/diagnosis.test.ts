@@ -1,0 +1,143 @@
+/**
+ * `shoal service why` on cgroups v2 with four CPUs: each planted fault gets the right verdict or "I cannot tell". The
+ * applications run on a whole machine; the manager, the ingress and the databases on a host beside it.
+ */
+import assert from 'node:assert/strict'
+import { after, before, test, type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Verdict } from '../../../src/features/diagnosis/model.ts'
+import { imageArchive } from '../../support/applications/images.ts'
+import { CAUSES, FAULTS, FaultyShop, type Fault } from '../../support/diagnosis/faults.ts'
+import { shOnLabHost } from '../../support/diagnosis/placement.ts'
+import { Shop } from '../../support/diagnosis/shop.ts'
+import { dispose } from '../../support/dispose.ts'
+import { eventually } from '../../support/until.ts'
+import { Machines, TEST_MS, whyNoMachines } from './machines.ts'
+
+const WAIT_MS = 300_000
+const POLL_MS = 5_000
+/** Until then, the figures are mostly those of the time before the fault. */
+const SETTLE_MS = 30_000
+const WATCH_MS = 120_000
+/** A fault is named once it has the right verdict so many times in a row. */
+const RIGHT_POLLS = 3
+const NAMED_MIN = 11
+const REPEATED: readonly Fault[] = ['thrashing', 'descriptors', 'dependency', 'packet-loss', 'workers']
+/** They affect all services of the machine, so they come last, and alone. */
+const OF_THE_HOST: readonly Fault[] = ['neighbour', 'full-host']
+/** Without the default parent, whose memory limit the daemon would restore. */
+const CGROUP = 'shop'
+
+const options = { skip: await whyNoMachines(), timeout: TEST_MS }
+let shop: Shop
+let faulty: FaultyShop
+const named = new Set<Fault>()
+
+before(async () => {
+  if (options.skip !== false) return
+  shop = await Shop.start('shoalwhyv2', [['postgres', 'redis']])
+  const machines = Machines.in(shop.lab)
+  await join(machines)
+  const sh = (script: string): Promise<string> => machines.sh(1, script)
+  faulty = await FaultyShop.open(shop, {
+    ...{ data: 'h1', small: 'm1', others: 'm1', cgroup: CGROUP },
+    sh: (hostname, script) => (hostname === 'm1' ? sh(script) : shOnLabHost(shop.lab, hostname, script)),
+    favour: async ids =>
+      void (await sh(ids.map(id => `echo 600 >/sys/fs/cgroup/${CGROUP}/${id}/cpu.weight`).join('\n'))),
+  })
+})
+after(() => dispose(shop))
+
+async function join(machines: Machines): Promise<void> {
+  await machines.machine(['boot', 1, 'checkout', 2048, 'cpus=4'])
+  assert.equal(await machines.sh(1, 'nproc; stat -f -c %T /sys/fs/cgroup'), '4\ncgroup2fs')
+  await machines.startCheckout(1, `--cgroup-parent /${CGROUP}`)
+  await machines.machine(['put', 1, await imageArchive('python'), '/tmp/python.tar'])
+  // An emulated machine misses short heartbeats whenever its host is busy.
+  await shop.lab.ok(1, 'swarm', 'update', '--dispatcher-heartbeat', '30s')
+  const token = await shop.lab.ok(1, 'swarm', 'join-token', '-q', 'worker')
+  await machines.sh(1, `docker load -i /tmp/python.tar; docker swarm join --token ${token} 10.99.0.1:2377`)
+}
+
+async function verdictFor(fault: Fault): Promise<Verdict> {
+  const { Verdict, Recent } = await shop.why(faulty.serviceOf(fault))
+  if (process.env['DRAFT']) console.log(`${fault}: ${Verdict.Title}. ${Verdict.Evidence} ${JSON.stringify(Recent)}`)
+  return Verdict
+}
+
+async function awaitHealth(faults: readonly Fault[]): Promise<void> {
+  for (const fault of faults) {
+    const isHealthy = async (): Promise<true> => {
+      const { Cause, Title, Evidence } = await verdictFor(fault)
+      return Cause === 'none' || assert.fail(`${Title}. ${Evidence}`)
+    }
+    await eventually(`${faulty.serviceOf(fault)} is healthy`, WAIT_MS, isHealthy, POLL_MS)
+  }
+}
+
+/** The verdicts about a planted fault, until it is named or the time is over. */
+async function watch(fault: Fault): Promise<{ readonly verdicts: readonly Verdict[]; readonly isNamed: boolean }> {
+  const endMs = performance.now() + WATCH_MS
+  const verdicts: Verdict[] = []
+  await sleep(SETTLE_MS)
+  for (let right = 0; ; await sleep(POLL_MS)) {
+    const verdict = await verdictFor(fault)
+    verdicts.push(verdict)
+    right = verdict.Cause === CAUSES[fault] ? right + 1 : 0
+    if (right === RIGHT_POLLS || performance.now() > endMs) return { verdicts, isNamed: right === RIGHT_POLLS }
+  }
+}
+
+/** Prints a row for each planted fault, and fails for any wrong verdict. @returns the faults that were named */
+async function judge(t: TestContext, faults: readonly Fault[]): Promise<readonly Fault[]> {
+  const rows = await Promise.all(faults.map(async fault => ({ fault, ...(await watch(fault)) })))
+  for (const { fault, verdicts, isNamed } of rows) {
+    const titles = new Set(verdicts.map(({ Title }) => Title))
+    t.diagnostic(`${fault.padEnd(13)} | ${isNamed ? 'named' : 'not named'} | ${[...titles].join(' / ')}`)
+  }
+  const wrong = rows.flatMap(({ fault, verdicts }) =>
+    verdicts.filter(({ Cause }) => Cause !== CAUSES[fault] && Cause !== 'unknown').map(each => ({ fault, ...each })),
+  )
+  assert.deepEqual(wrong, [])
+  return rows.filter(({ isNamed }) => isNamed).map(({ fault }) => fault)
+}
+
+async function withPlanted(faults: readonly Fault[], look: () => Promise<void>): Promise<void> {
+  await awaitHealth(faults)
+  await Promise.all(faults.map(fault => faulty.plant(fault)))
+  try {
+    await look()
+  } finally {
+    await Promise.all(faults.map(fault => faulty.mend(fault)))
+  }
+}
+
+const OF_SERVICES = FAULTS.filter(fault => !REPEATED.includes(fault) && !OF_THE_HOST.includes(fault))
+const ROUNDS = [
+  ['limits, a replica, a deployment, a path and a lock', OF_SERVICES],
+  ['thrashing, errors, packet loss and busy workers', REPEATED],
+  ['a full host', ['full-host']],
+] as const
+
+for (const [what, faults] of ROUNDS)
+  test(`no verdict is wrong for ${what}`, options, t =>
+    withPlanted(faults, async () => {
+      for (const fault of await judge(t, faults)) named.add(fault)
+    }),
+  )
+
+test('no verdict is wrong for thrashing, errors, packet loss and busy workers on a busy host', options, t =>
+  withPlanted(REPEATED, async () => {
+    await faulty.makeBusy()
+    await judge(t, REPEATED)
+  }),
+)
+
+test('no verdict is wrong for a neighbour that takes the CPUs', options, async t => {
+  await faulty.plant('neighbour')
+  for (const fault of await judge(t, ['neighbour'])) named.add(fault)
+})
+
+test(`at least ${NAMED_MIN} of the ${FAULTS.length} faults were named`, options, () => {
+  assert.ok(named.size >= NAMED_MIN, `only ${[...named].join(', ')}`)
+})
