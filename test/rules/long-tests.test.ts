@@ -55,6 +55,23 @@ test('a change to a guarded source runs all tests that guard it', () => {
   }
 })
 
+test('a change to a source that touches the files of cgroups runs the test on version 2', () => {
+  const signs = [
+    /\bcgroups\.(read|write|writeSlowly|filePath|create|remove)\(/,
+    /\/sys\/fs\/cgroup[/%]|\bcgroup\.(procs|threads|freeze)\b/,
+    /'(cpu|memory|pids|io)\.(stat|max|events|weight)'/,
+  ]
+  const sources = pathsBelow('src', 'agent', 'manager')
+    .filter(path => /(?<!\.test)\.(ts|c|sh)$/.test(path))
+    .filter(path => signs.some(sign => sign.test(readFileSync(path, 'utf8'))))
+  assert.ok(sources.includes('agent/kernel/linux/linux-cgroups.ts'))
+  assert.deepEqual(
+    sources.filter(path => !GUARDS[path]?.includes('machines/cgroups')),
+    [],
+    `add these to CGROUP_SOURCES in ${TABLE}, and cover them in that test`,
+  )
+})
+
 test('long tests that may run side by side have labs of different names', () => {
   const queues = new Map<string, string>()
   for (const { file } of LONG_TESTS)

@@ -58,7 +58,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/diagnosis', {
     covers: 'src/features/diagnosis src/daemon/load',
-    tests: 'kept-figures:40 planted-faults:300 healthy-traffic:160',
+    tests: 'kept-figures:40 planted-faults:400 healthy-traffic:160',
   }),
   row('long/pushed-images', {
     covers: 'src/features/pushed-images src/machine/push',
@@ -250,8 +250,34 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
-      providers:150 nat:150 server-in-use:200 hardened-quickstart:700`,
+      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 cgroups:300 diagnosis:1000`,
   }),
+]
+
+/** Sources that read or write the files of cgroups. Labs have their machine's version, which may be 1. */
+const CGROUP_SOURCES = [
+  'agent/engine/container/cgroup-usage.ts',
+  'agent/engine/container/create/host-facts.ts',
+  'agent/engine/container/run/cgroup-limits.ts',
+  'agent/engine/container/run/freezer.ts',
+  'agent/engine/container/run/memory-kills.ts',
+  'agent/engine/container/stats.ts',
+  'agent/engine/container/thread-waits.ts',
+  'agent/engine/runtime/cpu-weight.ts',
+  'agent/engine/runtime/launcher.ts',
+  'agent/engine/runtime/oci-resources.ts',
+  'agent/engine/step/memory-budget.ts',
+  'agent/engine/step/step-limits.ts',
+  'agent/kernel/fake-kernel.ts',
+  'agent/kernel/linux/linux-cgroups.ts',
+  'agent/monitor/join.c',
+  'src/daemon/api/machine-facts.ts',
+  'src/daemon/memory-reserve.ts',
+  'src/features/volumes/node/lease-watchdog.sh',
+  'src/features/volumes/node/leases.ts',
+  'src/features/volumes/node/transfer/freeze-writers.ts',
+  'src/features/volumes/node/transfer/thaw-watchdog.sh',
+  'src/machine/scripts/check-host.sh',
 ]
 
 /** Sources whose rules only tests of other folders show: the starts of those tests' paths below test/hosts. */
@@ -264,6 +290,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'agent/engine/container/database-guard.ts': ['long/compose/up-servers', 'long/compose/scripted-databases'],
   'src/api/engine/databases.ts': ['long/applications/'],
   'manager/control/database-sharing.ts': ['long/applications/'],
+  ...Object.fromEntries(CGROUP_SOURCES.map(source => [source, ['machines/cgroups']])),
 }
 
 export const LONG_TESTS: readonly LongTest[] = TEST_FOLDERS.flatMap(({ tests }) => tests)
