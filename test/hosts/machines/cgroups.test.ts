@@ -37,7 +37,7 @@ async function read<T>(path: string): Promise<T> {
 
 /** Starts a container that sleeps. @returns the folder of its cgroup */
 async function startSleeper(name: string, flags = ''): Promise<string> {
-  return `/sys/fs/cgroup/shoal/${await sh(`${RUN} -d --name ${name} ${flags} busybox sleep 3600`)}`
+  return `/sys/fs/cgroup/shoal/docker-${await sh(`${RUN} -d --name ${name} ${flags} busybox sleep 3600`)}`
 }
 
 async function assertFiles(folder: string, expected: Readonly<Record<string, string | number>>): Promise<void> {
@@ -116,15 +116,16 @@ test('a container goes on in swap, and is killed if it may use none', options, a
   assert.equal(await sh('docker inspect -f "{{.State.OOMKilled}} {{.State.ExitCode}}" killed'), 'true 137')
 })
 
-test('kills, thrashing in swap, throttling and the wait for a CPU get their verdicts', options, async () => {
+test('kills, thrashing, throttling and the wait for a CPU get their verdicts', options, async () => {
   await sh(`${SERVICE} --name greedy --limit-memory 16M busybox sh -c 'sleep 3; ${FILL} count=1; sleep 3600'
-    ${SERVICE} --name swapping --limit-memory 32M busybox ${FILL}
+    ${SERVICE} --name thrashing --limit-memory 32M busybox \\
+      sh -c 'truncate -s 48M /file; while cat /file; do :; done >/dev/null'
     ${SERVICE} --name throttled --limit-cpu 0.05 busybox sh -c 'while :; do :; done'`)
   const { Recent } = await awaitCause('greedy', 'memory-limit', /killed at its memory limit of 16MiB/)
   assert.deepEqual([Recent.Figures.LimitKills, Recent.Figures.HostKills], [1, 0])
-  await awaitCause('swapping', 'memory-limit', /thrashing at its memory limit of 32MiB/)
+  await awaitCause('thrashing', 'memory-limit', /thrashing at its memory limit of 32MiB/)
   await awaitCause('throttled', 'cpu-limit', /CPU limit of 0\.05/)
-  await sh(`docker service rm greedy swapping throttled
+  await sh(`docker service rm greedy thrashing throttled
     ${SERVICE} --name crowded busybox sh -c 'for i in 1 2 3 4; do while :; do :; done & done; wait'`)
   await awaitCause('crowded', 'busy-host', /m1 has too little CPU/)
   await sh('docker service rm crowded')
@@ -149,7 +150,7 @@ test('a backup freezes the writer of a volume, and thaws it', options, async () 
   await sh(`${SERVICE} --name writer --mount source=data,target=/data busybox \\
     sh -c 'while :; do date >>/data/log; sleep 1; done'`)
   const id = await waitFor('the writer runs', 'docker ps -q --no-trunc -f name=writer | grep .')
-  const events = `/sys/fs/cgroup/shoal/${id}/cgroup.events`
+  const events = `/sys/fs/cgroup/shoal/docker-${id}/cgroup.events`
   // The kernel announces each change of that file, which a freeze is.
   const watcher = `fs.watch('${events}', () => fs.writeFileSync('/tmp/frozen', ''))
     fs.writeFileSync('/tmp/watching', '')`

@@ -43,7 +43,7 @@ before(async () => {
     ...{ data: 'h1', small: 'm1', others: 'm1', cgroup: CGROUP },
     sh: (hostname, script) => (hostname === 'm1' ? sh(script) : shOnLabHost(shop.lab, hostname, script)),
     favour: async ids =>
-      void (await sh(ids.map(id => `echo 600 >/sys/fs/cgroup/${CGROUP}/${id}/cpu.weight`).join('\n'))),
+      void (await sh(ids.map(id => `echo 600 >/sys/fs/cgroup/${CGROUP}/docker-${id}/cpu.weight`).join('\n'))),
   })
 })
 after(() => dispose(shop))

@@ -97,7 +97,8 @@ export class Machines implements AsyncDisposable {
       machine,
       `systemd-run -q --collect --unit shoal -p KillMode=process \\
         /opt/shoal/deploy/bin/shoal daemon -H $DOCKER_HOST ${flags}
-      until curl -sf --unix-socket /run/shoal.sock http://shoal/_ping; do systemctl is-active -q shoal; sleep 1; done`,
+      until [ -S /run/shoal.sock ]; do systemctl is-active -q shoal; sleep 3; done
+      curl -sSf --retry 100 --retry-delay 3 --retry-all-errors --unix-socket /run/shoal.sock http://shoal/_ping`,
     )
   }
   /** Installs the Debian package with apt-get. */

@@ -233,7 +233,7 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
     /^dependency: .*CPU limit/,
   ],
   ['thrashing, on a busy host', busy({ ms: 900, usage: THRASHING }), /^memory-limit: .*thrashing .*64MiB/],
-  ['a few refaults', always({ ms: 900, usage: { ...THRASHING, limitRefaults: 900 } }), /^application/],
+  ['a few refaults', always({ requests: 2, ms: 600, usage: { ...THRASHING, limitRefaults: 4_000 } }), /^application/],
   ['refaults beside fast answers', always({ usage: THRASHING }), /^none/],
   ['a thrashing database', { ...always({ ms: 600 }), database: { usage: THRASHING } }, /^database-limit: .*thrashing/],
   ['packet loss', always({ ms: 900, usage: LOSSY }), /^packet-loss: .* on tern .*120 of 600/],

@@ -45,6 +45,8 @@ const LOST_SHARE = 0.4
 const WAIT_TO_CPU_SHARE = 1 / 3
 /** The time that is taken as lost for each page that is read back from disk. */
 const REFAULT_MS = 0.2
+/** Fewer refaults a second are ordinary reading of files. */
+const REFAULTS_MIN = 500
 /** Packets are being lost if a task sends this share of its TCP segments again, and may be from the second. */
 const RETRANSMIT_SHARE = 0.03
 const DOUBTFUL_RETRANSMIT_SHARE = 0.01
@@ -494,8 +496,8 @@ function isRetransmitting({ segments = 0, retransmits = 0 }: Usage, countMin: nu
   return retransmits >= Math.max(countMin, share * segments)
 }
 
-function refaultMs({ limitRefaults = 0 }: Usage): number {
-  return limitRefaults * REFAULT_MS
+function refaultMs({ limitRefaults = 0, observedMs }: Usage): number {
+  return limitRefaults >= (REFAULTS_MIN * observedMs) / 1000 ? limitRefaults * REFAULT_MS : 0
 }
 
 /** The one task or path that is slow, or fails, while the others together do not. */
