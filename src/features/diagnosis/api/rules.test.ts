@@ -237,7 +237,12 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
   ['refaults beside fast answers', always({ usage: THRASHING }), /^none/],
   ['a thrashing database', { ...always({ ms: 600 }), database: { usage: THRASHING } }, /^database-limit: .*thrashing/],
   ['packet loss', always({ ms: 900, usage: LOSSY }), /^packet-loss: .* on tern .*120 of 600/],
-  ['some retransmissions', always({ ms: 900, usage: { segments: 1_000, retransmits: 20 } }), /^unknown: .*packets/],
+  ['some retransmissions', always({ ms: 900, usage: { segments: 1_500, retransmits: 20 } }), /^unknown: .*packets/],
+  [
+    'too few for the slow requests',
+    always({ requests: 50, ms: 900, usage: { segments: 100, retransmits: 5 } }),
+    /^unknown/,
+  ],
   ['a few retransmissions', always({ ms: 900, usage: { segments: 9_000, retransmits: 20 } }), /^application/],
   ['packet loss beside fast answers', always({ usage: LOSSY }), /^none/],
   ['all workers busy, on a busy host', busy({ ms: 15_000, usage: { waitingMs: 500 } }), /^application: .*waits/],

@@ -48,8 +48,10 @@ const REFAULT_MS = 0.2
 /** Fewer refaults a second are ordinary reading of files. */
 const REFAULTS_MIN = 500
 /** Packets are being lost if a task sends this share of its TCP segments again, and may be from the second. */
-const RETRANSMIT_SHARE = 0.03
+const RETRANSMIT_SHARE = 0.02
 const DOUBTFUL_RETRANSMIT_SHARE = 0.01
+/** A retransmission explains up to this many slow requests: a task sees no loss of what is sent to it. */
+const SLOW_PER_RETRANSMIT = 4
 /** A neighbour is to blame if it has at least this share of the CPU time that its host uses. */
 const NEIGHBOUR_SHARE = 0.2
 /** A task or path stands out if its mean time, or its share of errors, is this many times that of the others. */
@@ -273,7 +275,10 @@ function dependencyLimit(seen: Observations, traffic: Traffic): Verdict | undefi
 
 function packetLoss(seen: Observations, traffic: Traffic): Verdict | undefined {
   if (!traffic.isSlow) return undefined
-  const lossy = traffic.tasks.filter(({ usage }) => usage && isRetransmitting(usage, SAMPLE_MIN, RETRANSMIT_SHARE))
+  const lossy = traffic.tasks.filter(({ usage, counts }) => {
+    const countMin = Math.max(SAMPLE_MIN, slowRequests(counts) / SLOW_PER_RETRANSMIT)
+    return usage !== undefined && isRetransmitting(usage, countMin, RETRANSMIT_SHARE)
+  })
   const { usage } = totalOf(lossy)
   if (usage === undefined || !haveMostSlowRequests(lossy, traffic)) return undefined
   return verdict(
