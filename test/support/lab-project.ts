@@ -12,6 +12,7 @@ export class LabProject {
   /** The host that commands go to. */
   host = 1
   program = resolve('deploy/bin/shoal')
+  timeoutMs = 300_000
   readonly #lab: Pick<Lab, 'folder' | 'socket'>
 
   constructor(lab: Pick<Lab, 'folder' | 'socket'>, name: string) {
@@ -28,7 +29,10 @@ export class LabProject {
   async run(words: string, expected = 0, variables: Readonly<Record<string, string>> = {}): Promise<string> {
     const env = { DOCKER_HOST: `unix://${this.#lab.socket(this.host)}`, ...variables }
     const script = `cd "$0" && exec "$1" ${words} </dev/null 2>&1`
-    const { status, stdout } = await run('sh', ['-c', script, this.folder, this.program], { env, timeoutMs: 300_000 })
+    const { status, stdout } = await run('sh', ['-c', script, this.folder, this.program], {
+      env,
+      timeoutMs: this.timeoutMs,
+    })
     assert.equal(status, expected, `${words}\n${stdout}`)
     return stdout.trim()
   }

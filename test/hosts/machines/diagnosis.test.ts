@@ -6,7 +6,6 @@ import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Verdict } from '../../../src/features/diagnosis/model.ts'
-import { imageArchive } from '../../support/applications/images.ts'
 import { CAUSES, FAULTS, FaultyShop, type Fault } from '../../support/diagnosis/faults.ts'
 import { shOnLabHost } from '../../support/diagnosis/placement.ts'
 import { Shop } from '../../support/diagnosis/shop.ts'
@@ -35,7 +34,8 @@ const named = new Set<Fault>()
 
 before(async () => {
   if (options.skip !== false) return
-  shop = await Shop.start('shoalwhyv2', [['postgres', 'redis']])
+  shop = await Shop.start('shoalwhyv2', [['python', 'postgres', 'redis']])
+  shop.project.timeoutMs = TEST_MS
   const machines = Machines.in(shop.lab)
   await join(machines)
   const sh = (script: string): Promise<string> => machines.sh(1, script)
@@ -52,11 +52,22 @@ async function join(machines: Machines): Promise<void> {
   await machines.machine(['boot', 1, 'checkout', 2048, 'cpus=4'])
   assert.equal(await machines.sh(1, 'nproc; stat -f -c %T /sys/fs/cgroup'), '4\ncgroup2fs')
   await machines.startCheckout(1, `--cgroup-parent /${CGROUP}`)
-  await machines.machine(['put', 1, await imageArchive('python'), '/tmp/python.tar'])
+  await machines.machine(['put', 1, await compiledPython(), '/tmp/python.tar'])
   // An emulated machine misses short heartbeats whenever its host is busy.
   await shop.lab.ok(1, 'swarm', 'update', '--dispatcher-heartbeat', '30s')
   const token = await shop.lab.ok(1, 'swarm', 'join-token', '-q', 'worker')
   await machines.sh(1, `docker load -i /tmp/python.tar; docker swarm join --token ${token} 10.99.0.1:2377`)
+}
+
+/** An archive of the image with the byte code of its modules, which an emulated machine takes minutes to compile. */
+async function compiledPython(): Promise<string> {
+  const { lab } = shop
+  const [image, archive] = ['python:3.11-slim', `${lab.folder}/python.tar`]
+  const modules = 'gunicorn.app.wsgiapp, gunicorn.workers.gthread, gunicorn.glogging, psycopg2, hashlib, random'
+  await lab.ok(1, 'run', '--name', 'compiler', image, 'python3', '-c', `import ${modules}`)
+  await lab.ok(1, 'commit', 'compiler', image)
+  await lab.ok(1, 'save', '-o', archive, image)
+  return archive
 }
 
 async function verdictFor(fault: Fault): Promise<Verdict> {

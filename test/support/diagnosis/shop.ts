@@ -37,7 +37,12 @@ export function appService(name: string, { hostname, replicas = 1, environment, 
     stop_grace_period: '20s',
     deploy: {
       replicas,
-      labels: { 'shoal.http': `${name}.test`, 'shoal.http.port': '8000', 'shoal.http.tls': 'off' },
+      labels: {
+        'shoal.http': `${name}.test`,
+        'shoal.http.port': '8000',
+        'shoal.http.tls': 'off',
+        'shoal.update.listen-timeout': '15m',
+      },
       resources: { limits },
       update_config: { monitor: '1s' },
       ...(hostname !== undefined && { placement: { constraints: [`node.hostname==${hostname}`] } }),
