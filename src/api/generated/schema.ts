@@ -14345,7 +14345,8 @@ export const SCHEMA = {
         "program-hidden": 40,
         "memory-kills": 42,
         "disk-missing": 43,
-        "clock-wrong": 44
+        "clock-wrong": 44,
+        "slow-responses": 45
        }
       },
       "TroubleSeverity": {
@@ -14450,6 +14451,16 @@ export const SCHEMA = {
          "oneof": [
           "unanswered"
          ]
+        },
+        "_usuallyQuick": {
+         "oneof": [
+          "usuallyQuick"
+         ]
+        },
+        "_slowed": {
+         "oneof": [
+          "slowed"
+         ]
         }
        },
        "fields": {
@@ -14468,6 +14479,20 @@ export const SCHEMA = {
         "unanswered": {
          "type": "uint64",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usuallyQuick": {
+         "type": "uint64",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "slowed": {
+         "type": "uint64",
+         "id": 6,
          "options": {
           "proto3_optional": true
          }

@@ -49,7 +49,8 @@ export function startNodeReporter(deps: NodeReporterDeps): NodeReporter & AsyncD
       const shortDisks = deps.taskDisks.shortages
       const taskDisks = shortDisks.length === 0 ? undefined : { shortages: shortDisks }
       const jumpMs = jumpOf(clock)
-      const isCalm = (disk ?? deleted ?? sites ?? hidden ?? shortages ?? missing ?? taskDisks) === undefined && jumpMs === 0
+      const isCalm =
+        (disk ?? deleted ?? sites ?? hidden ?? shortages ?? missing ?? taskDisks) === undefined && jumpMs === 0
       if (responses.length === 0 && backupFailure === '' && isCalm) return undefined
       return {
         responses,
