@@ -40,7 +40,7 @@ before(async () => {
   await join(machines)
   const sh = (script: string): Promise<string> => machines.sh(1, script)
   faulty = await FaultyShop.open(shop, {
-    ...{ data: 'h1', small: 'm1', others: 'm1', cgroup: CGROUP },
+    ...{ data: 'h1', small: 'm1', others: 'm1', cgroup: CGROUP, tightCpus: '0.15' },
     sh: (hostname, script) => (hostname === 'm1' ? sh(script) : shOnLabHost(shop.lab, hostname, script)),
     favour: async ids =>
       void (await sh(ids.map(id => `echo 600 >/sys/fs/cgroup/${CGROUP}/docker-${id}/cpu.weight`).join('\n'))),
@@ -115,8 +115,8 @@ async function judge(t: TestContext, faults: readonly Fault[]): Promise<readonly
 
 async function withPlanted(faults: readonly Fault[], look: () => Promise<void>): Promise<void> {
   await awaitHealth(faults)
-  await Promise.all(faults.map(fault => faulty.plant(fault)))
   try {
+    await Promise.all(faults.map(fault => faulty.plant(fault)))
     await look()
   } finally {
     await Promise.all(faults.map(fault => faulty.mend(fault)))

@@ -43,9 +43,9 @@ const HEALTHY: Partial<Record<Fault, AppOptions>> = {
   thrashing: { limits: { memory: '64M' } },
   dependency: { environment: { CACHE_URL: 'redis://cache:6379' } },
 }
-const DEPLOYED: Partial<Record<Fault, AppOptions>> = {
-  'cpu-limit': { limits: { cpus: '0.07' } },
-  revision: { environment: { DELAY_MS: '400' } },
+const DEPLOYED: Partial<Record<Fault, (placement: Placement) => AppOptions>> = {
+  'cpu-limit': ({ tightCpus }) => ({ limits: { cpus: tightCpus } }),
+  revision: () => ({ environment: { DELAY_MS: '400' } }),
 }
 
 const DATABASE = {
@@ -187,7 +187,7 @@ export class FaultyShop implements AsyncDisposable {
       const options = {
         hostname: this.#hostOf(fault),
         ...HEALTHY[fault],
-        ...(this.#planted.has(fault) && DEPLOYED[fault]),
+        ...(this.#planted.has(fault) && DEPLOYED[fault]?.(this.#placement)),
       }
       return [name, appService(name, { ...options, environment: { ...options.environment, TABLE: name } })]
     }
