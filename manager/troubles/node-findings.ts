@@ -117,7 +117,7 @@ function nodeDownFinding({ view }: DetectionContext, node: Node, managers: reado
       isUnreachableManager ? quorumText(managers) : '',
     ].join(' '),
     remedy:
-      'Check the machine, its network and its daemon ("journalctl -u shoal"). ' +
+      'Check the machine, its network and its daemon ("shoal status" there, or "journalctl -u shoal"). ' +
       `If it is gone for good: ${rescue}${remove}.`,
   }
 }

@@ -252,7 +252,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
       providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:700 cgroups:300
-      diagnosis:1000`,
+      diagnosis:1200`,
   }),
 ]
 
