@@ -7,7 +7,7 @@ import { after, before, test, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Verdict } from '../../../src/features/diagnosis/model.ts'
 import { CAUSES, FAULTS, FaultyShop, type Fault } from '../../support/diagnosis/faults.ts'
-import { shOnLabHost } from '../../support/diagnosis/placement.ts'
+import { shOnLabHost, type Placement } from '../../support/diagnosis/placement.ts'
 import { Shop } from '../../support/diagnosis/shop.ts'
 import { dispose } from '../../support/dispose.ts'
 import { eventually } from '../../support/until.ts'
@@ -24,6 +24,7 @@ const NAMED_MIN = 11
 const REPEATED: readonly Fault[] = ['thrashing', 'descriptors', 'dependency', 'packet-loss', 'workers']
 /** They affect all services of the machine, so they come last, and alone. */
 const OF_THE_HOST: readonly Fault[] = ['neighbour', 'full-host']
+const OF_SERVICES = FAULTS.filter(fault => !REPEATED.includes(fault) && !OF_THE_HOST.includes(fault))
 /** Without the default parent, whose memory limit the daemon would restore. */
 const CGROUP = 'shop'
 
@@ -39,12 +40,13 @@ before(async () => {
   const machines = Machines.in(shop.lab)
   await join(machines)
   const sh = (script: string): Promise<string> => machines.sh(1, script)
-  faulty = await FaultyShop.open(shop, {
+  const placement: Placement = {
     ...{ data: 'h1', small: 'm1', others: 'm1', cgroup: CGROUP, tightCpus: '0.15' },
     sh: (hostname, script) => (hostname === 'm1' ? sh(script) : shOnLabHost(shop.lab, hostname, script)),
     favour: async ids =>
       void (await sh(ids.map(id => `echo 600 >/sys/fs/cgroup/${CGROUP}/docker-${id}/cpu.weight`).join('\n'))),
-  })
+  }
+  faulty = await FaultyShop.open(shop, placement, { faults: OF_SERVICES })
 })
 after(() => dispose(shop))
 
@@ -113,41 +115,32 @@ async function judge(t: TestContext, faults: readonly Fault[]): Promise<readonly
   return rows.filter(({ isNamed }) => isNamed).map(({ fault }) => fault)
 }
 
-async function withPlanted(faults: readonly Fault[], look: () => Promise<void>): Promise<void> {
+async function plantAndJudge(t: TestContext, faults: readonly Fault[]): Promise<void> {
   await awaitHealth(faults)
-  try {
-    await Promise.all(faults.map(fault => faulty.plant(fault)))
-    await look()
-  } finally {
-    await Promise.all(faults.map(fault => faulty.mend(fault)))
-  }
+  await Promise.all(faults.map(fault => faulty.plant(fault)))
+  for (const fault of await judge(t, faults)) named.add(fault)
 }
 
-const OF_SERVICES = FAULTS.filter(fault => !REPEATED.includes(fault) && !OF_THE_HOST.includes(fault))
-const ROUNDS = [
-  ['limits, a replica, a deployment, a path and a lock', OF_SERVICES],
-  ['thrashing, errors, packet loss and busy workers', REPEATED],
-  ['a full host', ['full-host']],
-] as const
-
-for (const [what, faults] of ROUNDS)
-  test(`no verdict is wrong for ${what}`, options, t =>
-    withPlanted(faults, async () => {
-      for (const fault of await judge(t, faults)) named.add(fault)
-    }),
-  )
-
-test('no verdict is wrong for thrashing, errors, packet loss and busy workers on a busy host', options, t =>
-  withPlanted(REPEATED, async () => {
-    await faulty.makeBusy()
-    await judge(t, REPEATED)
-  }),
+test('no verdict is wrong for limits, a replica, a deployment, a path and a lock', options, t =>
+  plantAndJudge(t, OF_SERVICES),
 )
 
-test('no verdict is wrong for a neighbour that takes the CPUs', options, async t => {
-  await faulty.plant('neighbour')
-  for (const fault of await judge(t, ['neighbour'])) named.add(fault)
+test('no verdict is wrong for thrashing, errors, packet loss and busy workers', options, async t => {
+  await faulty.switchTo(REPEATED)
+  await plantAndJudge(t, REPEATED)
 })
+
+test('no verdict is wrong for these five on a busy host', options, async t => {
+  await faulty.makeBusy()
+  await judge(t, REPEATED).finally(() => faulty.mend('neighbour'))
+})
+
+test('no verdict is wrong for a full host', options, async t => {
+  await faulty.switchTo(OF_THE_HOST)
+  await plantAndJudge(t, ['full-host']).finally(() => faulty.mend('full-host'))
+})
+
+test('no verdict is wrong for a neighbour that takes the CPUs', options, t => plantAndJudge(t, ['neighbour']))
 
 test(`at least ${NAMED_MIN} of the ${FAULTS.length} faults were named`, options, () => {
   assert.ok(named.size >= NAMED_MIN, `only ${[...named].join(', ')}`)

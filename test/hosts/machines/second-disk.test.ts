@@ -104,7 +104,6 @@ test('a database loses no row when its disk comes late, is missing for a boot, a
     await assertServes()
   })
 
-  await sh(
-    'docker exec "$(docker ps -q)" pg_amcheck -h /tmp -U postgres -d postgres --install-missing --heapallindexed -t writes',
-  )
+  const check = 'pg_amcheck -h /tmp -U postgres -d postgres --install-missing --heapallindexed -t writes'
+  await sh(`docker exec "$(docker ps -q)" ${check}`)
 })

@@ -24,7 +24,8 @@ export const CAUSES = {
 } as const satisfies Readonly<Record<string, Cause>>
 export type Fault = keyof typeof CAUSES
 export const FAULTS = Object.keys(CAUSES) as readonly Fault[]
-export const SERVICES = 'web api search media cart account catalog orders archive export login feed mail'.split(' ')
+export const SERVICES: readonly string[] =
+  'web api search media cart account catalog orders archive export login feed mail'.split(' ')
 
 const ON_SMALL_HOST: readonly Fault[] = ['neighbour', 'full-host']
 const PATIENCE_MS = 5_000
@@ -67,6 +68,8 @@ export class FaultyShop implements AsyncDisposable {
   readonly #placement: Placement
   readonly #services: readonly string[]
   readonly #planted = new Set<Fault>()
+  /** The faults whose services are deployed and visited. */
+  #present: readonly Fault[] = FAULTS
 
   private constructor(shop: Shop, placement: Placement, services: readonly string[]) {
     this.shop = shop
@@ -78,7 +81,7 @@ export class FaultyShop implements AsyncDisposable {
   static async start(lab: string, services: readonly string[] = SERVICES): Promise<FaultyShop> {
     const shop = await Shop.start(lab, LAB_IMAGES)
     try {
-      return await FaultyShop.open(shop, labPlacement(shop), services)
+      return await FaultyShop.open(shop, labPlacement(shop), { services })
     } catch (error) {
       await shop[Symbol.asyncDispose]()
       throw error
@@ -86,14 +89,26 @@ export class FaultyShop implements AsyncDisposable {
   }
 
   /** Deploys the healthy services, and sends visitors. */
-  static async open(shop: Shop, placement: Placement, services: readonly string[] = SERVICES): Promise<FaultyShop> {
+  static async open(
+    shop: Shop,
+    placement: Placement,
+    { services = SERVICES, faults = FAULTS } = {},
+  ): Promise<FaultyShop> {
     const faulty = new FaultyShop(shop, placement, services)
+    faulty.#present = faults
     await faulty.#open()
     return faulty
   }
 
   serviceOf(fault: Fault): string {
     return this.#services[FAULTS.indexOf(fault)] ?? ''
+  }
+
+  /** Replaces the services by healthy ones for these faults. An emulated machine cannot carry all at once. */
+  async switchTo(faults: readonly Fault[]): Promise<void> {
+    this.#present = faults
+    this.#planted.clear()
+    await this.#deploy()
   }
 
   /** Resolves when the fault is in effect. */
@@ -175,6 +190,7 @@ export class FaultyShop implements AsyncDisposable {
       const paths = fault === 'path' ? ['/', '/items', '/report'] : ['/', '/items']
       const patienceMs = fault === 'workers' ? LONG_PATIENCE_MS : PATIENCE_MS
       shop.every(fault === 'replica' || fault === 'path' ? 600 : 1000, async number => {
+        if (!this.#present.includes(fault)) return
         const response = await shop.visit(1, this.serviceOf(fault), paths[number % paths.length] ?? '/', patienceMs)
         response.resume()
       })
@@ -202,7 +218,7 @@ export class FaultyShop implements AsyncDisposable {
       services: {
         db: { ...DATABASE, ...placed },
         cache: { ...CACHE, ...placed },
-        ...Object.fromEntries(FAULTS.map(serviceFor)),
+        ...Object.fromEntries(this.#present.map(serviceFor)),
       },
       volumes: { data: {} },
     }))

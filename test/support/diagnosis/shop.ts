@@ -95,7 +95,7 @@ export class Shop implements AsyncDisposable {
       const text = JSON.stringify({ ...file(), configs: { app: { file: './app.py' } } })
       if (text === this.#deployed) return
       this.project.save(text)
-      await this.project.run('up')
+      await this.project.run('up --remove-orphans --yes')
       this.#deployed = text
     })
   }

@@ -9,6 +9,9 @@ const MEASURE_MS = 8_000
 /** Another file starts only while this much of a core is idle. Tests on a saturated machine miss their deadlines. */
 const IDLE_CORES_MIN = 0.7
 
+/** Judges the diagnosis of an emulated machine. Other load would be a real fault there, and a different one. */
+const ALONE = 'test/hosts/machines/diagnosis.test.ts'
+
 interface Options {
   readonly concurrency: number
   /** Watches the CPUs for a while. */
@@ -27,7 +30,7 @@ export async function runSideBySide(
   run: (file: string) => Promise<void>,
   { concurrency, hasIdleCpu = measureIdleCpu }: Options,
 ): Promise<void> {
-  const waiting = new Set(files)
+  const waiting = new Set(files.filter(file => file !== ALONE))
   const running = new Map<string, Promise<false>>()
   while (waiting.size > 0) {
     const free = [...groupBy(waiting, queueOf)].flatMap(([queue, rest]) => (running.has(queue) ? [] : [rest]))
@@ -43,6 +46,7 @@ export async function runSideBySide(
     }
   }
   await Promise.all(running.values())
+  if (files.includes(ALONE)) await run(ALONE)
 }
 
 /** Work at a low priority gives way, so it counts as idle. */

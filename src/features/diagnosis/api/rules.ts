@@ -54,6 +54,8 @@ const DOUBTFUL_RETRANSMIT_SHARE = 0.01
 const SLOW_PER_RETRANSMIT = 4
 /** A neighbour is to blame if it has at least this share of the CPU time that its host uses. */
 const NEIGHBOUR_SHARE = 0.2
+/** It must also use this much: tasks on an oversold virtual machine wait although no container computes much. */
+const NEIGHBOUR_MIN = { cpus: 0.5, orShareOfAll: 1 / 8 }
 /** A task or path stands out if its mean time, or its share of errors, is this many times that of the others. */
 const OUTLIER_FACTOR = 3
 /** A deployment is slower if its median has grown by both of these. */
@@ -220,7 +222,8 @@ function cpuShortage(seen: Observations, traffic: Traffic): Verdict | undefined 
     largest && `Among its containers, ${nameOf(largest)} used the most: ${largest.cpus.toFixed(2)}.`,
     symptom(seen, traffic),
   ]
-  const isLarge = largest !== undefined && largest.cpus >= NEIGHBOUR_SHARE * host.cpus
+  const leastCpus = Math.min(NEIGHBOUR_MIN.cpus, NEIGHBOUR_MIN.orShareOfAll * host.cpuCount)
+  const isLarge = largest !== undefined && largest.cpus >= Math.max(leastCpus, NEIGHBOUR_SHARE * host.cpus)
   if (isLarge && !largest.isOwn) {
     const limit = largest.name === undefined ? 'Ask an admin to limit its CPU' : `Limit its CPU (\`--limit-cpu\`)`
     const remedy = `${limit}, or move one of the two to another node.`
@@ -438,6 +441,7 @@ function tooFewRequests(seen: Observations, { counts, isSlow }: Traffic): Verdic
       'Ask about the service that visitors reach; `shoal ingress ls` lists those.',
     )
   if (seen.unread.length > 0) return figuresAreMissing(seen, ['The other nodes counted too few requests.'])
+  if (counts.requests >= REQUESTS_MIN) return figuresAreMissing(seen, ['CPU and memory of its tasks are unknown.'])
   return verdict(
     'unknown',
     'I cannot tell: too few requests',
