@@ -37,6 +37,8 @@ interface Scene extends Partial<Subject> {
   readonly waiting?: number
   readonly database?: { readonly usage?: Partial<Usage>; readonly lockWaits?: readonly LockWait[] }
   readonly neighbourCpus?: number
+  /** What the node uses of its two CPUs. */
+  readonly hostCpus?: number
   /** The node wren did not answer. */
   readonly hasSilentNode?: boolean
 }
@@ -81,7 +83,8 @@ function stepOf(work: readonly Work[], age: number): ServiceSums {
   }, NO_SUMS)
 }
 
-function judge({ work, waiting = 0, database, neighbourCpus = 0.01, hasSilentNode, ...subject }: Scene): Verdict {
+function judge(scene: Scene): Verdict {
+  const { work, waiting = 0, database, neighbourCpus = 0.01, hostCpus = 2, hasSilentNode, ...subject } = scene
   const steps = Array.from({ length: 19 }, (_, age) => (age === 0 ? NO_SUMS : { ...stepOf(work(age), age), waiting }))
   const all = steps.reduce(addSums)
   const largestUsers = [{ name: 'hog', serviceId: 'hog', cpuUs: neighbourCpus * 1e7, memoryBytes: 2 ** 30 }]
@@ -89,7 +92,7 @@ function judge({ work, waiting = 0, database, neighbourCpus = 0.01, hasSilentNod
   const figures = new ClusterFigures()
   figures.add('n1', 'web', {
     recent: { web: steps.slice(0, 13), db: steps.slice(0, 13).map(() => ofDatabase) },
-    host: steps.map(() => ({ cpuCount: 2, cpuUs: 2e7, memoryBytes: 0, memoryTotalBytes: 0, largestUsers })),
+    host: steps.map(() => ({ cpuCount: 2, cpuUs: hostCpus * 1e7, memoryBytes: 0, memoryTotalBytes: 0, largestUsers })),
     hour: [0, 1, 2, 3, 4, 5].map(age => totalOf(steps.slice(3 * age, 3 * age + 3).flatMap(({ tasks }) => tasks))),
     ...{ isIncomplete: false, series: [], paths: all.paths ?? [], tasks: all.tasks },
   })
@@ -171,6 +174,16 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
     /^neighbour: (?!.*hog)/,
   ],
   ['waiting without a large neighbour', always({ ms: 600, usage: { waitingMs: 5_000 } }), /^busy-host/],
+  [
+    'waiting on an oversold machine, whose largest container is small',
+    { ...always({ ms: 600, usage: { waitingMs: 5_000 } }), neighbourCpus: 0.2, hostCpus: 0.6 },
+    /^busy-host/,
+  ],
+  [
+    'many slow requests to tasks without figures are not too few',
+    { ...always({ ms: 600, usage: null }), tasks: [] },
+    /^unknown: .*figures are missing/,
+  ],
   ['a busy host alone proves nothing', { ...always({ ms: 600 }), neighbourCpus: 1.8 }, /^application: .*waits/],
   ['computing', always({ ms: 600, usage: { cpuMs: 5_500 } }), /^application: .*it computes/],
   ['a kernel that does not tell the waiting', always({ ms: 600, usage: { waitingMs: undefined } }), /^unknown/],
