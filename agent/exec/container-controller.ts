@@ -4,7 +4,6 @@ import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import { taskName } from '../../src/api/swarm/task-name.ts'
-import { secretVariablesOf } from '../../src/api/swarm/secret-variables.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { ErrorCode } from '../../src/base/error-code.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
@@ -111,7 +110,7 @@ export class ContainerController implements Controller {
   }
 
   async start(signal: AbortSignal, clients: TaskClients): Promise<void> {
-    await this.#removeIfVariablesAreGone()
+    await this.#resumePrepared()
     // A prune removes containers that wait for their start.
     if (this.#isUnstarted) await this.prepare(signal)
     this.#isUnstarted = false
@@ -226,11 +225,17 @@ export class ContainerController implements Controller {
     return this.#task.annotations?.name ?? this.#task.id
   }
 
-  /** A container that has not started loses its secret variables with the daemon, so it is created again. */
-  async #removeIfVariablesAreGone(): Promise<void> {
-    if (this.#hasCreated || secretVariablesOf(this.#task.spec?.container).length === 0) return
+  /**
+   * Gets a container ready that an earlier daemon has created, but not started. It has lost its secret variables, and
+   * after a power failure also its networks and the files of its secrets and configs.
+   */
+  async #resumePrepared(): Promise<void> {
+    if (this.#hasCreated) return
     const container = await this.#find()
     if (container === undefined || !hasNeverStarted(container)) return
+    checkNetworks(this.#task, this.#around.networks)
+    const { secrets = [], configs = [] } = this.#task.spec?.container ?? {}
+    if (secrets.length + configs.length === 0) return
     await this.remove()
     this.#isUnstarted = true
   }

@@ -167,7 +167,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
-    tests: `reboot:45 power-failures:60
+    tests: `reboot:45 power-failures:90
       daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
       newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90 missing-disks:150 wrong-clock:150`,
     related: 'upgrade/one-host',

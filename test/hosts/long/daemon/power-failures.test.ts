@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { LabProject, SLEEPER } from '../../../support/lab-project.ts'
 import { Lab } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
 
@@ -54,4 +55,29 @@ test('power failures use restart attempts under stack deploy, but not under up, 
   }
   assert.doesNotMatch(await eventually('status names both', WAIT_MS, look, POLL_MS), /exit status|crashing/)
   assert.equal(readFileSync(join(lab.folder, 'runs'), 'utf8'), 'ran\n')
+})
+
+test('a task that is prepared when the power fails again starts after the next boot', async () => {
+  await using lab = await Lab.up('shoalpower', 1)
+  await lab.form(1, 1)
+  const project = new LabProject(lab, 'app')
+  const deploy = { restart_policy: { condition: 'on-failure', max_attempts: 1, delay: '10s' } }
+  const services = { db: { ...SLEEPER, secrets: ['key'], deploy }, web: { ...SLEEPER, deploy } }
+  project.save({ services, secrets: { key: { file: './key' } } })
+  project.save('secret', 'key')
+  await project.run('up')
+  const untilNewest = (state: string): Promise<boolean> =>
+    eventually(`the tasks are ${state}`, WAIT_MS, async () => {
+      for (const name of Object.keys(services)) {
+        const tasks = await project.run(`service ps --format '{{.CurrentState}} {{.Error}}' app_${name}`)
+        assert.match(tasks, new RegExp(`^${state} .*\\nFailed .*$`))
+      }
+      return true
+    })
+  for (const state of ['Ready', 'Running']) {
+    await lab.lab('reboot', '1')
+    await lab.start(1)
+    await untilNewest(state)
+  }
+  assert.equal(await project.run('exec app_db.1 cat /run/secrets/key'), 'secret')
 })
