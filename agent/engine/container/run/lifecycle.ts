@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../src/base/clock.ts'
 import { createDeferred } from '../../runtime/deferred.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
+import { hasCode, ShoalError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
@@ -21,6 +21,8 @@ import type { HealthMonitor } from './health-monitor.ts'
 import type { MemoryKills } from './memory-kills.ts'
 import { restartDelay } from '../record/restart-policy.ts'
 import { parseSignal } from '../../../kernel/signals.ts'
+
+const DISK_RETRY_MS = 5_000
 
 const SIGKILL = 9
 const STOP_TIMEOUT_SECONDS = 10
@@ -264,6 +266,7 @@ export class Lifecycle {
   /** Starts a container without a waiting client. After a failure its restart policy applies. */
   async #startByPolicy(container: Container): Promise<void> {
     await this.#startLocked(container).catch(async (err: unknown) => {
+      if (hasCode(err, 'disk-missing')) return this.#awaitDisk(container)
       this.#options.logger.warn('a container could not be started by its restart policy', {
         container: container.id,
         err,
@@ -271,6 +274,13 @@ export class Lifecycle {
       await this.#maybeRestart(container)
       container.notifyExit()
     })
+  }
+
+  /** Tries the start again. A missing disk is no failure of the program, so it uses no attempt. */
+  async #awaitDisk(container: Container): Promise<void> {
+    if (container.state.status !== 'exited') return
+    await container.observe({ state: { ...container.state, status: 'restarting' } })
+    this.#restartIn(container, DISK_RETRY_MS)
   }
 
   async #startLocked(container: Container): Promise<void> {

@@ -165,7 +165,17 @@ test('tasks and containers wait for the disk of a host path, until it comes or i
   await createService('below', `type=bind,src=${disk.point}/task`)
   const device = `volume-opt=type=none,volume-opt=o=bind,volume-opt=device=${disk.point}/bound`
   await createService('bound', `src=bound,${device}`)
-  await lab.ok(1, 'run', '-d', '--init', '--restart', 'always', '-v', `${disk.point}/plain:/data`, ...COUNT_STARTS)
+  await lab.ok(
+    1,
+    'run',
+    '-d',
+    '--init',
+    '--restart',
+    'on-failure:1',
+    '-v',
+    `${disk.point}/plain:/data`,
+    ...COUNT_STARTS,
+  )
   const paths = ['', 'task', 'bound', 'plain']
   for (const path of paths) await disk.untilStarts(path, 1)
 
