@@ -1,4 +1,5 @@
 import type { SwarmInfo } from '../../api/engine/engine-json.ts'
+import { namesMissingDisk } from '../../api/engine/missing-disk.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { ENCRYPTED_NETWORKS } from '../../api/swarm/defaults.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -18,9 +19,13 @@ export type Role = 'manager' | 'worker'
 
 /**
  * Waits for a pending join to finish, and returns the host's membership; undefined if it is in no cluster.
- * @throws ShoalError `machine-problems` if the node is locked, is in an error state, or has not loaded its cluster
+ * @throws ShoalError `machine-problems` if the node is locked, is in an error state, waits for a disk, or has not
+ * loaded its cluster
  */
 export async function settledMembership(host: SshHost, deps: MachineDeps): Promise<SwarmInfo | undefined> {
+  await readMembership(host).catch((error: unknown) => {
+    if (namesMissingDisk(messageOf(error))) throw machineProblem(`${host.hostname}: ${messageOf(error)}`)
+  })
   const what = `${host.hostname} to reach its cluster ("shoal swarm leave --force" there gives it up)`
   const info = await waitFor(what, NODE_LIMIT_MS, deps, async () => {
     const info = await readMembership(host)
