@@ -73,6 +73,14 @@ test("the data root's disk, virtual file systems, sockets and a mount of the who
   assert.deepEqual(calls, ['list'])
 })
 
+test('the mounts are read again after a while, since a disk may have become writable', async () => {
+  const { short, calls, clock } = createHost(task('db', ['/mnt/db']))
+  await short()
+  await clock.advance(130_000)
+  await short()
+  assert.equal(calls.filter(call => call === 'list').length, 2)
+})
+
 test('a link that leads to itself ends the search', async () => {
   assert.deepEqual(await createHost(task('db', ['/loop'])).short(), ['/: db'])
 })

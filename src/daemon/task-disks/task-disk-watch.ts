@@ -14,6 +14,8 @@ const ENDED_TASK_MS = 3_600_000
 /** A file system with a server is measured less often, since each measurement is a process and a request. */
 const SERVER_INTERVAL_MS = 55_000
 const SERVER_TIMEOUT_MS = 10_000
+/** How soon a disk is found that was mounted, or made writable, while its containers ran. */
+const FIND_INTERVAL_MS = 120_000
 
 export interface TaskDiskWatchDeps {
   readonly dataRoot: string
@@ -46,6 +48,7 @@ export class TaskDiskWatch {
   #disks = new Map<string, WatchedDisk>()
   /** The runs of containers for which the disks were found. */
   #runs = ''
+  #foundAtMs = 0
 
   constructor(deps: TaskDiskWatchDeps) {
     this.#deps = deps
@@ -76,12 +79,13 @@ export class TaskDiskWatch {
     await Promise.all(due.map(disk => this.#measure(disk)))
   }
 
-  /** Reads the mount table only after a container has started or ended, since a host with many has a long one. */
+  /** Seldom reads the mount table unless a container has started or ended, since a host with many has a long one. */
   #findDisks(): void {
     const { dataRoot, containers, mounts, clock } = this.#deps
     const writers = currentWriters(containers(), clock.nowMs())
     const runs = writers.map(({ name, startedAt, endedMs }) => `${name} ${startedAt} ${endedMs}`).join()
-    if (runs === this.#runs) return
+    const isFresh = runs === '' || clock.monotonicMs() - this.#foundAtMs <= FIND_INTERVAL_MS
+    if (runs === this.#runs && isFresh) return
     // Each container adds a mount of these two types. Without them the searches below stay short.
     const table = mounts.list().filter(({ type }) => type !== 'overlay' && type !== 'nsfs')
     const servers = table.filter(({ hasServer }) => hasServer)
@@ -97,6 +101,7 @@ export class TaskDiskWatch {
       }
     this.#disks = found
     this.#runs = runs
+    this.#foundAtMs = clock.monotonicMs()
   }
 
   async #measure(disk: WatchedDisk): Promise<void> {
