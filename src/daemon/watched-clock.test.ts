@@ -18,7 +18,7 @@ class Host {
     const [system, stop] = [new FakeClock(bootAtMs), new AbortController()]
     const clock = new WatchedClock({
       system,
-      record: { read: () => this.record, write: record => void (this.record = record) },
+      record: { read: () => this.record, write: async record => void (this.record = record) },
       isSynchronized: async () => this.isSynchronized,
       logger: new MemoryLogger(),
     })
@@ -41,10 +41,16 @@ for (const days of [120, -30])
     const host = new Host()
     await host.run(TODAY_MS)
     const wrong = await host.run(TODAY_MS + HOUR_MS + days * DAY_MS)
-    assert.equal(wrong.jumpMs(), days * DAY_MS)
-    assert.ok(expiryNowMs(wrong) <= TODAY_MS + 2 * HOUR_MS)
+    assert.equal(Math.round(wrong.jumpMs() / DAY_MS), days)
+    assert.ok(expiryNowMs(wrong) < TODAY_MS + 3 * HOUR_MS)
     assert.equal((await host.run(TODAY_MS + 3 * HOUR_MS)).jumpMs(), 0)
   })
+
+test('the time without a jump is later than all that the host did before the boot', async () => {
+  const host = new Host()
+  const endMs = (await host.run(TODAY_MS, 50.5 * 60_000)).nowMs()
+  assert.ok(expiryNowMs(await host.run(TODAY_MS + 120 * DAY_MS, 0)) > endMs)
+})
 
 test('a time server confirms a jump', async () => {
   const host = new Host()

@@ -3,6 +3,7 @@
  * having been off. So it keeps counting from the last time that it trusted, until the new one is confirmed.
  */
 import { join } from 'node:path'
+import { writeDurably } from '../../agent/disk/durable-file.ts'
 import type { Clock, Timer } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import { StateFile } from '../node/state-file.ts'
@@ -15,7 +16,6 @@ const TRUSTED_BEHIND_MS = HOUR_MS
 /** The running time after which a jump is trusted without a time server. */
 export const DOUBT_MS = 7 * 24 * HOUR_MS
 const CHECK_MS = 60_000
-const SAVE_MS = HOUR_MS
 const ASK_TIMEOUT_MS = 10_000
 
 /** The file `clock.json` in the data root. */
@@ -28,7 +28,7 @@ export interface ClockRecord {
 
 export interface WatchedClockParts {
   readonly system: Clock
-  readonly record: { read(): ClockRecord | undefined; write?(record: ClockRecord): void }
+  readonly record: { read(): ClockRecord | undefined; write?(record: ClockRecord): Promise<void> }
   /** Whether the system's clock follows a time server. */
   readonly isSynchronized: (signal: AbortSignal) => Promise<boolean>
   readonly logger: Logger
@@ -41,10 +41,11 @@ export class WatchedClock implements Clock {
   #doubtedMs: number
 
   constructor(parts: WatchedClockParts) {
-    const { trustedMs = parts.system.nowMs(), doubtedMs = 0 } = readRecord(parts) ?? {}
+    const record = readRecord(parts)
     this.#parts = parts
-    this.#baseMs = trustedMs - parts.system.monotonicMs()
-    this.#doubtedMs = doubtedMs
+    // The host ran for up to one more interval, and what it did then must stay earlier than what it does now.
+    this.#baseMs = (record ? record.trustedMs + CHECK_MS : parts.system.nowMs()) - parts.system.monotonicMs()
+    this.#doubtedMs = record?.doubtedMs ?? 0
   }
 
   nowMs(): number {
@@ -70,23 +71,21 @@ export class WatchedClock implements Clock {
 
   /** Looks for the confirmation of a jump, and keeps the record up to date. */
   async watch(signal: AbortSignal): Promise<void> {
-    let saved = { atMs: -Infinity, isDoubted: false }
     for (; ; await this.sleep(CHECK_MS, signal)) {
       const isDoubted = this.jumpMs() !== 0 && this.#doubtedMs < DOUBT_MS && !(await this.#parts.isSynchronized(signal))
+      const isNews = isDoubted && this.#doubtedMs === 0
       this.#doubtedMs = isDoubted ? this.#doubtedMs + CHECK_MS : 0
       if (!isDoubted) this.#baseMs = this.nowMs() - this.monotonicMs()
-      if (isDoubted && !saved.isDoubted)
+      if (isNews)
         this.#parts.logger.warn('the clock has jumped, and no time server confirms it', { jumpMs: this.jumpMs() })
-      if (isDoubted === saved.isDoubted && this.monotonicMs() - saved.atMs < SAVE_MS) continue
-      saved = { atMs: this.monotonicMs(), isDoubted }
-      this.#save()
+      await this.#save()
     }
   }
 
-  #save(): void {
+  async #save(): Promise<void> {
     const { record, logger } = this.#parts
     try {
-      record.write?.({ trustedMs: Math.round(this.#baseMs + this.monotonicMs()), doubtedMs: this.#doubtedMs })
+      await record.write?.({ trustedMs: Math.round(this.#baseMs + this.monotonicMs()), doubtedMs: this.#doubtedMs })
     } catch (err) {
       logger.debug('cannot record the time', { err })
     }
@@ -104,8 +103,12 @@ function readRecord({ record, logger }: WatchedClockParts): ClockRecord | undefi
   }
 }
 
-export function clockRecordIn(dataRoot: string): StateFile<ClockRecord> {
-  return new StateFile(join(dataRoot, 'clock.json'))
+export function clockRecordIn(dataRoot: string): Required<WatchedClockParts['record']> {
+  const path = join(dataRoot, 'clock.json')
+  return {
+    read: () => new StateFile<ClockRecord>(path).read(),
+    write: record => writeDurably(path, JSON.stringify(record), { sync: true }),
+  }
 }
 
 /** timedatectl reports the kernel's state, so it answers for chrony and ntpd too. */
