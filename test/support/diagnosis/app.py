@@ -40,9 +40,11 @@ def count_rows():
 
 
 def ask_cache():
-    with socket.create_connection((CACHE.hostname, CACHE.port), timeout=2) as cache:
-        cache.sendall(b"PING\r\n")
-        assert cache.recv(16).startswith(b"+PONG")
+    """Keeps its connection, as a client's pool does, and drops one that has failed."""
+    cache = vars(local).pop("cache", None) or socket.create_connection((CACHE.hostname, CACHE.port), timeout=2)
+    cache.sendall(b"PING\r\n")
+    assert cache.recv(16).startswith(b"+PONG")
+    local.cache = cache
 
 
 def search_catalog():

@@ -45,7 +45,8 @@ const HEALTHY: Partial<Record<Fault, AppOptions>> = {
   dependency: { environment: { CACHE_URL: 'redis://cache:6379' } },
 }
 const DEPLOYED: Partial<Record<Fault, (placement: Placement) => AppOptions>> = {
-  'cpu-limit': ({ tightCpus }) => ({ limits: { cpus: tightCpus } }),
+  'cpu-limit': ({ isEmulated }) =>
+    isEmulated ? { limits: { cpus: '0.3' }, environment: { WORK_MS: '160' } } : { limits: { cpus: '0.07' } },
   revision: () => ({ environment: { DELAY_MS: '400' } }),
 }
 
@@ -70,6 +71,7 @@ export class FaultyShop implements AsyncDisposable {
   readonly #planted = new Set<Fault>()
   /** The faults whose services are deployed and visited. */
   #present: readonly Fault[] = FAULTS
+  #deployments = 0
 
   private constructor(shop: Shop, placement: Placement, services: readonly string[]) {
     this.shop = shop
@@ -190,7 +192,7 @@ export class FaultyShop implements AsyncDisposable {
       const paths = fault === 'path' ? ['/', '/items', '/report'] : ['/', '/items']
       const patienceMs = fault === 'workers' ? LONG_PATIENCE_MS : PATIENCE_MS
       shop.every(fault === 'replica' || fault === 'path' ? 600 : 1000, async number => {
-        if (!this.#present.includes(fault)) return
+        if (!this.#present.includes(fault) || (this.#placement.isEmulated && this.#deployments > 0)) return
         const response = await shop.visit(1, this.serviceOf(fault), paths[number % paths.length] ?? '/', patienceMs)
         response.resume()
       })
@@ -214,14 +216,16 @@ export class FaultyShop implements AsyncDisposable {
         update_config: { monitor: '1s' },
       },
     }
-    await this.shop.up(() => ({
+    this.#deployments++
+    const file = (): object => ({
       services: {
         db: { ...DATABASE, ...placed },
         cache: { ...CACHE, ...placed },
         ...Object.fromEntries(this.#present.map(serviceFor)),
       },
       volumes: { data: {} },
-    }))
+    })
+    await this.shop.up(file).finally(() => this.#deployments--)
   }
 
   #hostOf(fault: Fault): string {

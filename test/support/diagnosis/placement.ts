@@ -11,8 +11,8 @@ export interface Placement {
   readonly others: string
   /** The small host's cgroup that holds all its containers. */
   readonly cgroup: string
-  /** A CPU limit at which a page is slow there, but still comes. */
-  readonly tightCpus: string
+  /** The services run in an emulator, where a start takes most of the CPU time that there is. */
+  readonly isEmulated: boolean
   /** Runs a script on a host, where `docker` talks to its daemon. @returns what it printed */
   sh(hostname: string, script: string): Promise<string>
   /** Lets these containers of the small host leave next to no CPU time to the others; with none, undoes that. */
@@ -27,7 +27,7 @@ export function labPlacement({ lab }: Shop): Placement {
   const write = (file: string, text: string): void =>
     writeFileSync(`/sys/fs/cgroup/${isV2 ? '' : 'cpu/'}${lab.name}-lab/${file}`, text)
   return {
-    ...{ data: 'h2', others: 'h2', small: 'h3', cgroup: `${lab.name}-lab/h3`, tightCpus: '0.07' },
+    ...{ data: 'h2', others: 'h2', small: 'h3', cgroup: `${lab.name}-lab/h3`, isEmulated: false },
     sh: (hostname, script) => shOnLabHost(lab, hostname, script),
     // A quota confines the busy loops, and makes the host a small one.
     favour: async ({ length }) =>

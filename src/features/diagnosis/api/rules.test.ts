@@ -181,7 +181,7 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
   ],
   [
     'many slow requests to tasks without figures are not too few',
-    { ...always({ ms: 600, usage: null }), tasks: [] },
+    { work: age => [{ ms: 600, usage: age > 10 ? {} : null }] },
     /^unknown: .*figures are missing/,
   ],
   ['a busy host alone proves nothing', { ...always({ ms: 600 }), neighbourCpus: 1.8 }, /^application: .*waits/],
