@@ -6,6 +6,7 @@ import { stackOf } from '../../../api/swarm/stack.ts'
 import { taskSlotText } from '../../../api/swarm/task-name.ts'
 import { isJobMode, isTaskLive, isTaskServing, occupiesSlot, serviceMode } from '../../../api/swarm/task-state.ts'
 import { groupBy } from '../../../base/group-by.ts'
+import { parseIp, parseIpSubnet, subnetHas, withoutMask } from '../../../base/ip-address.ts'
 import { printableLine } from '../../../base/text/printable.ts'
 import { DIAGNOSIS_RANGES, type UnreadNode } from '../model.ts'
 import { RECENT_STEPS, type ByAge } from '../node/read-figures.ts'
@@ -199,19 +200,30 @@ function observedDependencies(
   steps: number,
   nowMs: number,
 ): readonly ObservedDependency[] {
-  const { service, peers, dependencies } = subject
-  const othersAddresses = new Set(
-    peers
-      .filter(({ id }) => id !== service.id)
-      .flatMap(({ addresses }) => addresses.map(each => each.replace(/\/.*/, ''))),
-  )
+  const { service, dependencies } = subject
+  const mayBeOwn = ownAddressTest(subject)
   return dependencies.map(peer => {
     const { id } = peer
     const { tasks, lockWaits = [] } = sumOf(figures.recent.get(id) ?? [], steps + 2)
-    const own = lockWaits.filter(({ key }) => id === service.id || (key !== '' && !othersAddresses.has(key)))
+    const own = lockWaits.filter(({ key }) => id === service.id || mayBeOwn(key))
     const isNew = id !== service.id && nowMs - peer.servingSinceMs < steps * REQUEST_STEP_MS
     return { ...peer, ...totalOf(tasks), isNew, lockWaitMs: own.reduce((sum, { waitedMs }) => sum + waitedMs, 0) }
   })
+}
+
+/**
+ * Whether a database's client may be the service. On its networks only its own addresses count, because the waiting
+ * sessions of another service outlive that one's tasks.
+ */
+function ownAddressTest({ service, tasks, peers }: Subject): (address: string) => boolean {
+  const own = tasks.flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses))
+  const others = peers.flatMap(({ id, addresses }) => (id === service.id ? [] : addresses.map(withoutMask)))
+  return address => {
+    if (address === '' || others.includes(address)) return false
+    const ip = parseIp(address)
+    const near = own.filter(each => ip !== undefined && subnetHas(parseIpSubnet(each), ip))
+    return near.length === 0 || near.map(withoutMask).includes(address)
+  }
 }
 
 function printablePaths({ paths = [] }: ServiceSums): readonly PathSums[] {

@@ -50,6 +50,7 @@ function taskOf(id: string, image = id.startsWith('old') ? 'v1' : 'v2', version 
     ...{ id, serviceId: 'web', nodeId: 'n1', slot: Number(id.at(-1)), desiredState: state, status: { state } },
     ...{ meta: { createdAtMs: version }, specVersion: version, spec: { container: { image } } },
     serviceAnnotations: { name: 'web' },
+    networks: [{ addresses: ['10.0.1.5/24'] }],
   })
 }
 
@@ -266,6 +267,8 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
     /^database-lock/,
   ],
   ["another service's lock", { ...always({ ms: 600 }), ...lockedBy('10.0.1.9') }, /^application/],
+  ["a removed service's lock", { ...always({ ms: 600 }), ...lockedBy('10.0.1.77') }, /^application/],
+  ['a lock through a published port', { ...always({ ms: 600 }), ...lockedBy('172.18.0.3') }, /^database-lock/],
   ['a lock beside fast answers', { ...always({}), ...lockedBy('10.0.1.5') }, /^none/],
   ['a throttled database', { ...always({ ms: 600 }), database: { usage: THROTTLED } }, /^database-limit: .*CPU/],
   [
