@@ -247,6 +247,11 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
     /^dependency: .*CPU limit/,
   ],
   ['thrashing, on a busy host', busy({ ms: 900, usage: THRASHING }), /^memory-limit: .*thrashing .*64MiB/],
+  [
+    'thrashing that a busy host slows down',
+    busy({ ms: 900, usage: { ...THRASHING, limitRefaults: 10_000, cpuMs: 2_500, waitingMs: 7_000 } }),
+    /^memory-limit: .*thrashing/,
+  ],
   ['a few refaults', always({ requests: 2, ms: 600, usage: { ...THRASHING, limitRefaults: 4_000 } }), /^application/],
   ['refaults beside fast answers', always({ usage: THRASHING }), /^none/],
   ['a thrashing database', { ...always({ ms: 600 }), database: { usage: THRASHING } }, /^database-limit: .*thrashing/],

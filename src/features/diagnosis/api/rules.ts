@@ -505,8 +505,10 @@ function isRetransmitting({ segments = 0, retransmits = 0 }: Usage, countMin: nu
   return retransmits >= Math.max(countMin, share * segments)
 }
 
-function refaultMs({ limitRefaults = 0, observedMs }: Usage): number {
-  return limitRefaults >= (REFAULTS_MIN * observedMs) / 1000 ? limitRefaults * REFAULT_MS : 0
+/** On a busy host each refault also waits for a CPU, and fewer of them take the same time. */
+function refaultMs({ limitRefaults = 0, observedMs, cpuMs, waitingMs = 0, throttledMs }: Usage): number {
+  if (limitRefaults < (REFAULTS_MIN * observedMs) / 1000) return 0
+  return limitRefaults * REFAULT_MS * (1 + Math.max(0, waitingMs - throttledMs) / Math.max(1, cpuMs))
 }
 
 /** The one task or path that is slow, or fails, while the others together do not. */
