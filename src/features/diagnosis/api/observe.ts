@@ -190,7 +190,12 @@ function hostOf({ service, maySee }: Subject, recent: ByAge<HostResources>): Obs
     cpus: meanCpus(rows),
     memoryBytes: Math.max(...rows.map(({ memoryBytes }) => memoryBytes)),
   }))
-  return { cpus: meanCpus(steps), cpuCount: steps[0]?.cpuCount ?? 0, users }
+  // A starved virtual machine loses timer ticks, and so counts less than its containers do.
+  const cpus = Math.max(
+    meanCpus(steps),
+    users.reduce((sum, each) => sum + each.cpus, 0),
+  )
+  return { cpus, cpuCount: steps[0]?.cpuCount ?? 0, users }
 }
 
 /** Looks two steps further back, because a request is counted when it ends, which is after its wait. */

@@ -252,6 +252,11 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
     busy({ ms: 900, usage: { ...THRASHING, limitRefaults: 10_000, cpuMs: 2_500, waitingMs: 7_000 } }),
     /^memory-limit: .*thrashing/,
   ],
+  [
+    'a node that misses most samples',
+    { work: age => [{ ms: 600, usage: age % 4 === 0 ? {} : null }] },
+    /^unknown: .*figures are missing.*only in part/,
+  ],
   ['a few refaults', always({ requests: 2, ms: 600, usage: { ...THRASHING, limitRefaults: 4_000 } }), /^application/],
   ['refaults beside fast answers', always({ usage: THRASHING }), /^none/],
   ['a thrashing database', { ...always({ ms: 600 }), database: { usage: THRASHING } }, /^database-limit: .*thrashing/],

@@ -41,6 +41,8 @@ import {
 
 /** Lost time is a cause if it is at least this share of the time that visitors waited. */
 const LOST_SHARE = 0.4
+/** The share of the time for which a task's figures must be known, before the application is said to wait. */
+const OBSERVED_SHARE = 0.5
 /** Tasks are short of CPU only if they wait this share of the time that they compute: on many cores, waits add up. */
 const WAIT_TO_CPU_SHARE = 1 / 3
 /** The time that is taken as lost for each page that is read back from disk. */
@@ -416,6 +418,10 @@ function slowApplication(seen: Observations, traffic: Traffic): Verdict | undefi
       evidence,
       `Compare the nodes' load in the dashboard, and read ${logs}.`,
     )
+  // A node that is short of CPU misses samples, and with them the waiting that would show it.
+  const glimpsed = traffic.tasks.filter(({ usage }) => (usage?.observedMs ?? 0) < OBSERVED_SHARE * seen.windowMs)
+  if (totalOf(glimpsed).counts.requests > traffic.counts.requests / 2)
+    return figuresAreMissing(seen, [symptom(seen, traffic), `CPU use is known only in part for ${namesOf(glimpsed)}.`])
   if (isRetransmitting(seen.usage, 2, DOUBTFUL_RETRANSMIT_SHARE))
     return verdict(
       'unknown',
