@@ -137,7 +137,7 @@ test('an agent reports the shutdown of its machine, stops its tasks and starts n
   await world.clock.advance(5_000)
   await down
   assert.deepEqual(world.processes.running(), [])
-  assert.equal(world.manager.reported('t1').at(-1), 'shutdown: shutdown')
+  assert.equal(world.manager.reported('t1').at(-1), 'shutdown: stopped by a shutdown of its host')
   assert.deepEqual(world.manager.reported('t2'), [])
 })
 

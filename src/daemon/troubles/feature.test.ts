@@ -23,7 +23,7 @@ for (const [when, failures] of [
     const { routes } = troubles({
       swarm,
       agent: () => ({ state: { isConnected: true } }),
-      engine: { containers: { list: async () => [] }, networks: {} },
+      engine: { containers: { list: async () => [] }, networks: {}, disks: { awaited: [] } },
       diskState: () => undefined,
       taskDisks: { shortages: [] },
       clock: new FakeClock(),

@@ -22,7 +22,8 @@ findmnt -rnb -t $types -O rw -o TARGET,AVAIL 2>/dev/null | while read -r point f
   case $point in /run/* | /snap/* | /var/snap/*) continue ;; esac
   [ ! -d "$point" ] || echo "mounted=$point $free"
 done
-findmnt -rn --fstab -t $types,auto,none -o TARGET,OPTIONS 2>/dev/null | awk '$2 !~ /(^|,)noauto(,|$)/ { print "fstab=" $1 }'
+findmnt -rn --fstab -t $types,auto,none -o TARGET,OPTIONS 2>/dev/null |
+  awk '$2 !~ /(^|,)noauto(,|$)/ { print "fstab=" $1 }'
 lsblk -rnbpd -o NAME,TYPE,RO,SIZE 2>/dev/null | while read -r device type is_read_only size; do
   [ "$type $is_read_only" = 'disk 0' ] && [ -b "$device" ] || continue
   # A pool of ZFS or Ceph, and a second device of btrfs, are in use without a mount point.

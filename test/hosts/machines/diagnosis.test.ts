@@ -127,6 +127,7 @@ test('no verdict is wrong for limits, a replica, a deployment, a path and a lock
 )
 
 test('no verdict is wrong for thrashing, errors, packet loss and busy workers', options, async t => {
+  // The lock stays, with the waiting sessions of a service that is gone.
   await faulty.switchTo(REPEATED)
   await plantAndJudge(t, REPEATED)
 })
