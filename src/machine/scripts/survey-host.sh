@@ -25,7 +25,7 @@ done
 findmnt -rn --fstab -t $types,auto,none -o TARGET,OPTIONS 2>/dev/null |
   awk '$2 !~ /(^|,)noauto(,|$)/ { print "fstab=" $1 }'
 lsblk -rnbpd -o NAME,TYPE,RO,SIZE 2>/dev/null | while read -r device type is_read_only size; do
-  [ "$type $is_read_only" = 'disk 0' ] && [ -b "$device" ] || continue
+  if [ "$type $is_read_only" != 'disk 0' ] || [ ! -b "$device" ]; then continue; fi
   # A pool of ZFS or Ceph, and a second device of btrfs, are in use without a mount point.
   lsblk -rn -o MOUNTPOINT,FSTYPE "$device" | grep -qE '^[/[]|zfs_member|ceph|btrfs' || echo "unused=$device $size"
 done
