@@ -239,7 +239,10 @@ test('a lost manager with its tasks is one trouble, and a lost quorum is told on
   const { status, stdout } = await lab.shoal(1, 'status')
   t.diagnostic(stdout)
   assert.equal(status, 2)
-  assert.match(stdout, /^Managers: 1 of 3 reachable, no leader\n\ncritical: The cluster has no leader.*\n.*Missing: h/)
+  assert.match(
+    stdout,
+    /^Managers: 1 of 3 reachable, no leader\n\n(Note: Backups .*\n\n)?critical: The cluster has no leader.*\n.*Missing: h/,
+  )
   await untilTroubles(WORKER, 'node-disconnected h4')
   await Promise.all([2, 3].map(host => lab.start(host, ...FLAGS)))
   await untilTroubles(1)
