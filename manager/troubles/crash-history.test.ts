@@ -21,3 +21,10 @@ test('an exit with status 0 before a long restart delay is a periodic job, and n
   const reported = [5e9, 60e9].map(delayNs => isReportedCrash(make('Service', {}), exit(delayNs)))
   assert.deepEqual(reported, [true, false])
 })
+
+test('a crash from a clock that was ahead is forgotten', () => {
+  const history = new CrashHistory()
+  history.record(make('Task', { serviceId: 's', slot: 1, status: { state: 'failed', appliedAtMs: 86_400_000 } }))
+  history.prune(0)
+  assert.ok(history.isEmpty)
+})

@@ -4,6 +4,7 @@ import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { isCrashLoop, LIFETIME_MAX_MS, withCrash, type CrashSeries } from '../../src/api/swarm/trouble/crash-loop.ts'
 import { crashOf, isCrash } from '../store/verdict.ts'
 import { SECOND_MS } from './finding.ts'
+import { OFFSET_MAX_MS } from '../../src/api/swarm/trouble/clock-trouble.ts'
 
 /** A crash loop is reported once it has lasted this long, since a service may await another that it does not name. */
 const REPORT_DELAY_MS = 30 * SECOND_MS
@@ -69,12 +70,14 @@ export class CrashHistory {
     return this.#services.get(serviceId)
   }
 
-  /** Drops the crash series that are too old for another crash to extend them. */
+  /** Drops the crash series that are too old for another crash to extend them, or from a clock that was ahead. */
   prune(nowMs: number, serviceIds: Iterable<string> = this.#services.keys()): void {
     for (const serviceId of serviceIds) {
       const slots = this.#services.get(serviceId)
       if (slots === undefined) continue
-      for (const [slot, crashes] of slots) if (nowMs > crashes.restartAtMs + 2 * LIFETIME_MAX_MS) slots.delete(slot)
+      for (const [slot, crashes] of slots)
+        if (nowMs > crashes.restartAtMs + 2 * LIFETIME_MAX_MS || nowMs < endedMs(crashes.last) - OFFSET_MAX_MS)
+          slots.delete(slot)
       if (slots.size === 0) this.#services.delete(serviceId)
     }
   }

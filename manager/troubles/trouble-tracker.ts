@@ -31,9 +31,11 @@ interface Entry {
 export class TroubleTracker {
   #entries = new Map<string, Entry>()
   #found: ReadonlyMap<string, Finding> = new Map()
+  #lastMs: number
 
   /** @param inherited the last list of the previous leader */
   constructor(inherited: readonly Trouble[], nowMs: number) {
+    this.#lastMs = nowMs
     for (const trouble of inherited)
       this.#entries.set(trouble.id, {
         trouble,
@@ -78,6 +80,8 @@ export class TroubleTracker {
   update(findings: readonly Finding[], nowMs: number): readonly Trouble[] {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))
     this.#found = found
+    if (nowMs < this.#lastMs) this.#setBack(this.#lastMs - nowMs)
+    this.#lastMs = nowMs
     const held = [...this.#entries].filter(
       ([id, { wasListed, keptUntilMs, finding }]) =>
         (wasListed || finding?.mayFlap === true) && !found.has(id) && nowMs < keptUntilMs,
@@ -94,6 +98,16 @@ export class TroubleTracker {
       .filter(([, { wasListed, explained }]) => wasListed && explained === undefined)
       .map(([id, entry]) => withEffects(entry, effects.get(id) ?? []))
       .sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
+  }
+
+  /** Follows a clock that was set back. A trouble would otherwise be held until the old time comes again. */
+  #setBack(byMs: number): void {
+    for (const [id, { keptUntilMs, explained, ...entry }] of this.#entries)
+      this.#entries.set(id, {
+        ...entry,
+        keptUntilMs: keptUntilMs - byMs,
+        explained: explained && { ...explained, untilMs: explained.untilMs - byMs },
+      })
   }
 
   #entryOf(id: string, finding: Finding, found: ReadonlyMap<string, Finding>, nowMs: number): Entry {

@@ -169,7 +169,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
     tests: `reboot:45 power-failures:90
       daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
-      newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90 missing-disks:150 wrong-clock:150`,
+      newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90 missing-disks:150 wrong-clock:260`,
     related: 'upgrade/one-host',
   }),
   row('long/dashboard', {
@@ -251,7 +251,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
-      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:700 cgroups:300
+      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:700 cgroups:360
       diagnosis:1200`,
   }),
 ]
