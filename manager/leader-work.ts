@@ -86,15 +86,17 @@ export class LeaderWork implements AsyncDisposable {
       ...{ store, clock, logger },
       askNode: async (nodeId, survey) => (await this.dispatcher.surveyAddresses(nodeId, survey))?.observations,
     })
+    const loops = reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger }))
+    const onSetForward = (): void => loops.forEach(loop => loop.wakeAll())
     this.#services = [
       new ClockMender(
-        components,
+        { store, clock, logger, onSetForward },
         features.flatMap(({ kinds = [] }) => kinds),
       ),
       this.logBroker,
       ...(components.troubleMonitor === undefined ? [] : [components.troubleMonitor]),
       ...works.flatMap(work => work?.services ?? []),
-      ...reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger })),
+      ...loops,
       new Scheduler({ store, clock, logger, inventories: this.inventories }),
       new RoleManager({ store, clock, logger, membership: components.membership }),
       ...(csi === undefined ? [] : [new CsiController({ ...components, csi })]),

@@ -82,6 +82,11 @@ export class ReconcileLoop implements AsyncDisposable {
     this.#timers.clear()
   }
 
+  /** Decides again on each key that waits for a time, after the clock was set. */
+  wakeAll(): void {
+    for (const key of this.#timers.keys()) this.#queue.add(key)
+  }
+
   #addChanged(commit: StoreCommit): void {
     if (commit.changes === 'all') for (const key of this.#reconciler.keys(commit.view)) this.#queue.add(key)
     else if (commit.isVersionOnly !== true)

@@ -15,6 +15,7 @@ class Leader {
   readonly time = new FakeClock()
   offsetMs = 0
   jumpMs = 0
+  wakings = 0
   readonly clock: Clock = {
     nowMs: () => this.time.nowMs() + this.offsetMs,
     monotonicMs: () => this.time.monotonicMs(),
@@ -28,7 +29,10 @@ class Leader {
   }
 
   async mend(store: ObjectStore): Promise<ClockMender> {
-    const mender = new ClockMender({ store, clock: this.clock, logger: new MemoryLogger() }, [])
+    const mender = new ClockMender(
+      { store, clock: this.clock, logger: new MemoryLogger(), onSetForward: () => void this.wakings++ },
+      [],
+    )
     mender.start()
     await this.time.advance(1)
     return mender
@@ -71,6 +75,14 @@ for (const isRunning of [false, true])
     assert.ok((store.view().get('volume', 'b-ahead')?.backups?.nextAtMs ?? Infinity) <= leader.clock.nowMs())
     assert.equal(store.view().get('task', 'd-before'), before)
   })
+
+test('the loops are woken once when the clock is set forward', async () => {
+  const leader = new Leader()
+  await using _mender = await leader.mend(await leader.createStore())
+  leader.offsetMs = 30 * DAY_MS
+  await leader.time.advance(60_000)
+  assert.equal(leader.wakings, 1)
+})
 
 test('a leader with the right time writes nothing', async () => {
   const leader = new Leader()

@@ -10,7 +10,10 @@ const CHECK_MS = 10_000
 /** Bounds the size of a log entry. */
 const OBJECTS_PER_UPDATE = 50
 
-type Parts = Pick<FeatureParts, 'store' | 'clock' | 'logger'>
+interface Parts extends Pick<FeatureParts, 'store' | 'clock' | 'logger'> {
+  /** Called when the clock was set forward, which timers do not notice. */
+  readonly onSetForward: () => void
+}
 
 export class ClockMender implements LeaderService {
   readonly #parts: Parts
@@ -39,6 +42,7 @@ export class ClockMender implements LeaderService {
       // What was written since the last look may already have the new time, and must stay the youngest.
       const lastMs = now.nowMs - (now.monotonicMs - before.monotonicMs)
       const wasSetBack = lastMs < before.nowMs - OFFSET_MAX_MS
+      if (lastMs > before.nowMs + OFFSET_MAX_MS) this.#parts.onSetForward()
       try {
         if (isDue || wasSetBack || before.isBehind !== now.isBehind) await this.#mend(lastMs, wasSetBack, signal)
         ;[before, isDue] = [now, false]

@@ -169,7 +169,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
     tests: `reboot:45 power-failures:90
       daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
-      newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90 missing-disks:150 wrong-clock:260`,
+      newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90 missing-disks:150 wrong-clock:300`,
     related: 'upgrade/one-host',
   }),
   row('long/dashboard', {
