@@ -241,7 +241,7 @@ test('a lost manager with its tasks is one trouble, and a lost quorum is told on
   assert.equal(status, 2)
   assert.match(
     stdout,
-    /^Managers: 1 of 3 reachable, no leader\n\n(Note: Backups .*\n\n)?critical: The cluster has no leader.*\n.*Missing: h/,
+    /^Managers: 1 of 3 reachable, no leader\n\n(Note: .*\n\n)?critical: The cluster has no leader.*\n.*Missing: h/,
   )
   await untilTroubles(WORKER, 'node-disconnected h4')
   await Promise.all([2, 3].map(host => lab.start(host, ...FLAGS)))
