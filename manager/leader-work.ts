@@ -4,6 +4,7 @@ import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import { Allocator } from './allocator/allocator.ts'
 import { Autoscaler } from './autoscale/autoscaler.ts'
+import { ClockMender } from './clock/clock-mender.ts'
 import { noteLinkLayouts } from './control/link-order.ts'
 import { CsiController, type CsiAccess } from './csi/csi-controller.ts'
 import { PublicationReconciler } from './csi/publication-reconciler.ts'
@@ -85,11 +86,17 @@ export class LeaderWork implements AsyncDisposable {
       ...{ store, clock, logger },
       askNode: async (nodeId, survey) => (await this.dispatcher.surveyAddresses(nodeId, survey))?.observations,
     })
+    const loops = reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger }))
+    const onSetForward = (): void => loops.forEach(loop => loop.wakeAll())
     this.#services = [
+      new ClockMender(
+        { store, clock, logger, onSetForward },
+        features.flatMap(({ kinds = [] }) => kinds),
+      ),
       this.logBroker,
       ...(components.troubleMonitor === undefined ? [] : [components.troubleMonitor]),
       ...works.flatMap(work => work?.services ?? []),
-      ...reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger })),
+      ...loops,
       new Scheduler({ store, clock, logger, inventories: this.inventories }),
       new RoleManager({ store, clock, logger, membership: components.membership }),
       ...(csi === undefined ? [] : [new CsiController({ ...components, csi })]),

@@ -8,16 +8,18 @@ import type { ConnectableContainers, ContainerNetworks } from '../network/contai
 import type { Networks } from '../network/networks.ts'
 import type { BuilderParts, EngineBuilder } from './builder-parts.ts'
 import { staleBindWarnings } from './container/stale-binds.ts'
+import { writtenPaths, type WrittenPaths } from './container/written-paths.ts'
 import { CgroupUsages, type ContainerUsage } from './container/cgroup-usage.ts'
 import type { MemoryKills } from './container/run/memory-kills.ts'
 import { commitContainer } from './container/commit-container.ts'
-import type { ApiSocket, SocketOwner } from './container/create/bind-sources.ts'
+import { needsDisk, type ApiSocket, type SocketOwner } from './container/create/bind-sources.ts'
 import type { DefaultLog } from './container/create/container-creator.ts'
 import type { ContainerDefaults } from './container/create/container-defaults.ts'
 import { imagesOf, isUp } from './container/record/container-record.ts'
 import { ContainerTable } from './container/record/container-table.ts'
 import { endContainers, type EndContainersOptions } from './container/run/end-containers.ts'
 import { restoreContainers } from './container/run/restore.ts'
+import type { Disks } from './disks/disks.ts'
 import { driversWith, type Drivers } from './drivers.ts'
 import type { Containers, Engine, Images } from './engine.ts'
 import { EventLog } from './event-log.ts'
@@ -136,6 +138,8 @@ export interface LocalEngine extends Engine {
   /** Counters of the running containers. */
   readonly usages: () => readonly ContainerUsage[]
   readonly memoryKills: Pick<MemoryKills, 'run' | 'subscribe'>
+  /** The disks of volumes and host paths. */
+  readonly disks: Disks
   readonly volumeIndex: VolumeIndex
   readonly keptVolumes: KeptVolumes
   readonly volumeArchives: VolumeArchives
@@ -149,6 +153,7 @@ export interface LocalEngine extends Engine {
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
   readonly imageCleaner: ImageCleaner
+  readonly writtenPaths: () => readonly WrittenPaths[]
   readonly staleBindWarnings: () => readonly string[]
   /** The host path that a bind of this source mounts, such as our own socket for Docker's. */
   readonly bindSourceOf: (source: string) => string
@@ -200,6 +205,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       )
     },
     memoryKills: parts.memoryKills,
+    disks: parts.disks,
     volumeIndex: volumes.index,
     keptVolumes: volumes.kept,
     volumeArchives: new VolumeArchives({ volumes, trees: parts.trees, kernel: options.kernel }),
@@ -212,6 +218,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       const container = table.all().find(({ record }) => record.id === id)
       return container === undefined ? undefined : parts.health.suspend(container)
     },
+    writtenPaths: () => writtenPaths(table, volumes),
     staleBindWarnings: () => staleBindWarnings(table, parts.binds, parts.launcher, volumes.index),
     bindSourceOf: source => parts.binds.actual(source),
     imageStore: images,
@@ -331,6 +338,7 @@ function lifetimeOf(
         turns: new StartLimiter(clock),
         execRoot: options.execRoot,
       })
+      await recordDisksInUse(parts)
       await builder.restore()
       await parts.stepLimits.restore()
       // A container with an unreadable record may need any layer.
@@ -361,6 +369,12 @@ function lifetimeOf(
       await mapped?.[Symbol.asyncDispose]()
     },
   }
+}
+
+/** Records the disks of containers that were started by a version that recorded none. */
+async function recordDisksInUse({ table, disks }: Parts): Promise<void> {
+  const mounts = table.all().flatMap(({ record, state }) => (isUp(state) ? record.mounts : []))
+  for (const source of new Set(mounts.filter(needsDisk).map(({ Source }) => Source))) await disks.findMissing(source)
 }
 
 /** Users of an image: containers, and builds whose stages need it. */

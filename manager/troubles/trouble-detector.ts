@@ -10,6 +10,7 @@ import type { StoreCommit, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
 import { CrashHistory, endedMs, isReportedCrash, lastEnded } from './crash-history.ts'
+import { clockFindings } from './clock-findings.ts'
 import { dataFindings } from './data-findings.ts'
 import type { Finding, DetectionContext, TroubleHooks } from './finding.ts'
 import { nodeFindings, restartNote, type ManagerReachability } from './node-findings.ts'
@@ -19,6 +20,7 @@ import { responseFindings } from './response-findings.ts'
 import { routeFindings } from './route-findings.ts'
 import { cpuNotes, memoryKillFindings, withLargestUsers } from './shortage-findings.ts'
 import { siteFindings } from './site-findings.ts'
+import { withTaskDisks } from './task-disk-findings.ts'
 import { taskFindings } from './task-findings.ts'
 import { summarizeServiceTasks, type ServiceTaskSummary } from './task-summary.ts'
 import { updateFindings } from './update-findings.ts'
@@ -85,15 +87,16 @@ export class TroubleDetector {
     cache: NodeReportCache,
     inventories: VolumeInventories,
   ): readonly Finding[] {
-    const servicesWithHttpErrors = [...context.open.values()].flatMap(({ kind, subject }) =>
-      kind === 'http-errors' && subject ? subject.name : [],
+    const watchedServices = [...context.open.values()].flatMap(({ kind, subject }) =>
+      (kind === 'http-errors' || kind === 'slow-responses') && subject ? subject.name : [],
     )
-    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), servicesWithHttpErrors)
+    const { responses, reports } = cache.read(heartbeatPeriodMsOf(context.view.cluster()), watchedServices)
     this.#crashes.prune(context.nowMs)
     this.#notes = cpuNotes(context.view, reports)
     const summaries = this.#summariesOf(context.view)
     const found: readonly Finding[] = [
       ...nodeFindings(context, managers, reports),
+      ...clockFindings(context, reports),
       ...dataFindings(context, inventories, reports),
       ...updateFindings(context, summaries, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
       ...summaries.flatMap(summary => taskFindings(context, summary, this.#crashes.of(summary.service.id))),
@@ -108,7 +111,7 @@ export class TroubleDetector {
     ]
     return this.#features.reduce(
       (all, feature) => feature.adjustTroubles?.(context, all, this.#routeCache) ?? all,
-      withLargestUsers(context.view, found, reports),
+      withTaskDisks(context.view, withLargestUsers(context.view, found, reports), reports),
     )
   }
 

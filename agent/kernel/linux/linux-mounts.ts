@@ -1,9 +1,16 @@
-import { closeSync, openSync, readFileSync, realpathSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { closeSync, lstatSync, openSync, readFileSync, readlinkSync, realpathSync } from 'node:fs'
+import { open, statfs } from 'node:fs/promises'
 import { ShoalError } from '../../../src/base/errors.ts'
-import type { KernelMounts, MountPropagation, MountRestriction, OverlayMount } from '../kernel.ts'
+import type {
+  DiskFigures,
+  HostMount,
+  KernelMounts,
+  MountPropagation,
+  MountRestriction,
+  OverlayMount,
+} from '../kernel.ts'
 import type { IdMapping } from '../id-mapping.ts'
-import { splitMountOptions, withoutPasswords } from '../mount-options.ts'
+import { splitMountOptions, unescapeMountPath, withoutPasswords } from '../mount-options.ts'
 import { errnoError, errnoName, errnoText, type Libc } from './libc.ts'
 import { withOverlayOptions } from './overlay-options.ts'
 import type { CallResult, TimedMounts } from './timed-mounts.ts'
@@ -24,8 +31,10 @@ const MOUNT_ATTRIBUTES_BYTES = 32
 const MOUNT_ATTR_IDMAP = 0x00100000n
 /** An owner on disk that no image has. */
 const OUR_ROOT_ON_DISK = 4_294_967_293
+const SERVER_TYPES = 'nfs4?|cifs|smb3|ceph|9p|virtiofs|lustre|afs|autofs|fuse(?:blk)?'
+const SERVER_TYPE = new RegExp(`^(?:${SERVER_TYPES})(?:\\.|$)`)
 /** A line of /proc/self/mounts. systemd has an automount below /proc on every host. */
-const WITH_SERVER = /^\S+ (?!\/proc\/)\S+ (?:nfs4?|cifs|smb3|ceph|9p|virtiofs|lustre|afs|autofs|fuse(?:blk)?)[. ]/m
+const WITH_SERVER = new RegExp(`^\\S+ (?!/proc/)\\S+ (?:${SERVER_TYPES})[. ]`, 'm')
 /** struct statvfs of 64-bit glibc, generously; f_flag stands behind nine longs. */
 const STATVFS_BYTES = 256
 const STATVFS_FLAG = 72
@@ -167,6 +176,31 @@ export class LinuxMounts implements KernelMounts {
       throw new ShoalError('internal', 'unmount-failed', `cannot unmount ${target}`)
   }
 
+  async measure(path: string, timeoutMs?: number): Promise<DiskFigures> {
+    const result = await (timeoutMs === undefined ? statfs(path) : this.#timed.measure(path, timeoutMs))
+    if (typeof result !== 'object') throw callFailed(`statfs ${path}`, result, timeoutMs)
+    return result
+  }
+
+  list(): readonly HostMount[] {
+    const lines = readFileSync('/proc/self/mountinfo', 'utf8').trimEnd().split('\n')
+    return lines.map(line => {
+      const fields = line.split(' ')
+      const [, , device = '', , point = '', options] = fields
+      const [type = '', , superOptions] = fields.slice(fields.indexOf('-') + 1)
+      const isReadOnly = [options, superOptions].some(list => list?.split(',')[0] === 'ro')
+      return { mountPoint: unescapeMountPath(point), device, type, isReadOnly, hasServer: SERVER_TYPE.test(type) }
+    })
+  }
+
+  readLink(path: string): string | undefined {
+    try {
+      return lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined
+    } catch {
+      return undefined
+    }
+  }
+
   hasServers(): boolean {
     return WITH_SERVER.test(readFileSync('/proc/self/mounts', 'latin1'))
   }
@@ -190,7 +224,7 @@ export class LinuxMounts implements KernelMounts {
       .split('\n')
       .map(line => line.split(' '))
       .filter(fields => fields.length > 6)
-      .map(fields => ({ point: unescape(fields[4] ?? ''), marks: fields.slice(6, fields.indexOf('-')) }))
+      .map(fields => ({ point: unescapeMountPath(fields[4] ?? ''), marks: fields.slice(6, fields.indexOf('-')) }))
       .filter(({ point }) => point === '/' || real === point || real.startsWith(`${point}/`))
     const best = mounts.reduce<(typeof mounts)[number] | undefined>(
       (found, mount) => (found === undefined || mount.point.length >= found.point.length ? mount : found),
@@ -210,7 +244,7 @@ export class LinuxMounts implements KernelMounts {
     if (!ESCAPED_IN_MOUNTINFO.test(prefix) && !mounts.includes(` ${prefix}`)) return []
     return mounts
       .split('\n')
-      .map(line => unescape(line.split(' ')[4] ?? ''))
+      .map(line => unescapeMountPath(line.split(' ')[4] ?? ''))
       .filter(point => point === prefix || point.startsWith(`${prefix}/`))
       .sort((a, b) => b.length - a.length)
   }
@@ -283,9 +317,4 @@ function callFailed(call: string, result: CallResult, timeoutMs = 0): ShoalError
 function withOurRoot({ uids, gids }: IdMapping): IdMapping {
   const ours = { container: OUR_ROOT_ON_DISK, host: 0, size: 1 }
   return { uids: [...uids, ours], gids: [...gids, ours] }
-}
-
-/** mountinfo writes space, tab, newline and backslash as octal. */
-function unescape(text: string): string {
-  return text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))
 }

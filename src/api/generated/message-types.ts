@@ -630,17 +630,22 @@ import type {
   StackPlacement,
 } from './stacks.ts'
 import type {
+  ClockReport,
   ClusterCounts,
   DeletedData,
   DiskUsage,
   ListTroublesRequest,
   ListTroublesResponse,
   MemoryKill,
+  MissingDisk,
+  MissingDisks,
   NodeReport,
   ResponseCount,
   Shortages,
   SiteFault,
   SiteReport,
+  TaskDiskShortage,
+  TaskDisks,
   Trouble,
   TroubleList,
   TroubleNote,
@@ -792,6 +797,7 @@ export interface MessageTypes {
   readonly ClientReturnRequest: ClientReturnRequest
   readonly ClientSolveRequest: ClientSolveRequest
   readonly ClientSolveResponse: ClientSolveResponse
+  readonly ClockReport: ClockReport
   readonly Cluster: Cluster
   readonly ClusterCounts: ClusterCounts
   readonly ClusterMount: ClusterMount
@@ -1008,6 +1014,8 @@ export interface MessageTypes {
   readonly MembersResponse: MembersResponse
   readonly MemoryKill: MemoryKill
   readonly Meta: Meta
+  readonly MissingDisk: MissingDisk
+  readonly MissingDisks: MissingDisks
   readonly Mount: Mount
   readonly MoveVolumeRequest: MoveVolumeRequest
   readonly MuteAlertsRequest: MuteAlertsRequest
@@ -1245,6 +1253,8 @@ export interface MessageTypes {
   readonly TakenPort: TakenPort
   readonly TakenPorts: TakenPorts
   readonly Task: Task
+  readonly TaskDiskShortage: TaskDiskShortage
+  readonly TaskDisks: TaskDisks
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad
   readonly TaskMove: TaskMove

@@ -5415,6 +5415,11 @@ export const SCHEMA = {
          "oneof": [
           "answersProbes"
          ]
+        },
+        "_nowMs": {
+         "oneof": [
+          "nowMs"
+         ]
         }
        },
        "fields": {
@@ -5463,6 +5468,13 @@ export const SCHEMA = {
         "probes": {
          "type": "HostProbes",
          "id": 9
+        },
+        "nowMs": {
+         "type": "int64",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "report": {
          "type": "NodeReport",
@@ -9240,6 +9252,11 @@ export const SCHEMA = {
          "oneof": [
           "excludesPredecessor"
          ]
+        },
+        "_usesNoAttempt": {
+         "oneof": [
+          "usesNoAttempt"
+         ]
         }
        },
        "fields": {
@@ -9284,6 +9301,13 @@ export const SCHEMA = {
         "excludesPredecessor": {
          "type": "bool",
          "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usesNoAttempt": {
+         "type": "bool",
+         "id": 10,
          "options": {
           "proto3_optional": true
          }
@@ -14319,7 +14343,10 @@ export const SCHEMA = {
         "credential-expiring": 38,
         "run-stuck": 39,
         "program-hidden": 40,
-        "memory-kills": 42
+        "memory-kills": 42,
+        "disk-missing": 43,
+        "clock-wrong": 44,
+        "slow-responses": 45
        }
       },
       "TroubleSeverity": {
@@ -14424,6 +14451,16 @@ export const SCHEMA = {
          "oneof": [
           "unanswered"
          ]
+        },
+        "_usuallyQuick": {
+         "oneof": [
+          "usuallyQuick"
+         ]
+        },
+        "_slowed": {
+         "oneof": [
+          "slowed"
+         ]
         }
        },
        "fields": {
@@ -14442,6 +14479,20 @@ export const SCHEMA = {
         "unanswered": {
          "type": "uint64",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "usuallyQuick": {
+         "type": "uint64",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "slowed": {
+         "type": "uint64",
+         "id": 6,
          "options": {
           "proto3_optional": true
          }
@@ -14478,6 +14529,93 @@ export const SCHEMA = {
         "shortages": {
          "type": "Shortages",
          "id": 12
+        },
+        "missing": {
+         "type": "MissingDisks",
+         "id": 13
+        },
+        "taskDisks": {
+         "type": "TaskDisks",
+         "id": 14
+        },
+        "clock": {
+         "type": "ClockReport",
+         "id": 16
+        }
+       }
+      },
+      "ClockReport": {
+       "fields": {
+        "jumpMs": {
+         "type": "int64",
+         "id": 1
+        },
+        "aheadMs": {
+         "type": "int64",
+         "id": 2
+        }
+       }
+      },
+      "TaskDiskShortage": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "users": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "isFull": {
+         "type": "bool",
+         "id": 3
+        },
+        "isOfInodes": {
+         "type": "bool",
+         "id": 4
+        },
+        "percent": {
+         "type": "uint32",
+         "id": 5
+        },
+        "free": {
+         "type": "uint64",
+         "id": 6
+        }
+       }
+      },
+      "TaskDisks": {
+       "fields": {
+        "shortages": {
+         "rule": "repeated",
+         "type": "TaskDiskShortage",
+         "id": 1
+        }
+       }
+      },
+      "MissingDisk": {
+       "fields": {
+        "mountPoint": {
+         "type": "string",
+         "id": 1
+        },
+        "isInFstab": {
+         "type": "bool",
+         "id": 2
+        },
+        "record": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "MissingDisks": {
+       "fields": {
+        "disks": {
+         "rule": "repeated",
+         "type": "MissingDisk",
+         "id": 1
         }
        }
       },

@@ -43,6 +43,9 @@ export type TroubleKind =
   | 'run-stuck'
   | 'program-hidden'
   | 'memory-kills'
+  | 'disk-missing'
+  | 'clock-wrong'
+  | 'slow-responses'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'
@@ -100,6 +103,10 @@ export interface ResponseCount {
   readonly errors: number
   /** requests without a response, which are part of total */
   readonly unanswered?: number
+  /** responses on paths that are known to answer quickly */
+  readonly usuallyQuick?: number
+  /** of those, the ones that took many seconds */
+  readonly slowed?: number
 }
 
 /** What only a node knows. It goes with heartbeats, and is not stored. */
@@ -118,6 +125,48 @@ export interface NodeReport {
   readonly hidden?: PortConflicts
   /** absent: its tasks have lacked neither memory nor CPU */
   readonly shortages?: Shortages
+  /** absent: it waits for no disk */
+  readonly missing?: MissingDisks
+  /** absent: the other disks that its containers write to have room */
+  readonly taskDisks?: TaskDisks
+  /** absent: its clock is steady, and agrees with the leader's */
+  readonly clock?: ClockReport
+}
+
+/**
+ * jump_ms: see Clock.jumpMs(). ahead_ms: of the leader's clock. The leader adds it, from the time in the heartbeat.
+ */
+export interface ClockReport {
+  readonly jumpMs: number
+  readonly aheadMs: number
+}
+
+/** A file system that containers write to, other than the data root's, and that is short of bytes or inodes. */
+export interface TaskDiskShortage {
+  readonly mountPoint: string
+  /** names of services, and of containers outside services */
+  readonly users: readonly string[]
+  /** false: nearly full */
+  readonly isFull: boolean
+  /** percent and free count inodes, not bytes */
+  readonly isOfInodes: boolean
+  readonly percent: number
+  readonly free: number
+}
+
+export interface TaskDisks {
+  readonly shortages: readonly TaskDiskShortage[]
+}
+
+/** record: the node's file that says that it has used the disk; empty: it has none. */
+export interface MissingDisk {
+  readonly mountPoint: string
+  readonly isInFstab: boolean
+  readonly record: string
+}
+
+export interface MissingDisks {
+  readonly disks: readonly MissingDisk[]
 }
 
 /** limit: the task's own. host: the memory of the host, or of all its containers together. */

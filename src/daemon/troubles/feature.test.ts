@@ -23,8 +23,9 @@ for (const [when, failures] of [
     const { routes } = troubles({
       swarm,
       agent: () => ({ state: { isConnected: true } }),
-      engine: { containers: { list: async () => [] }, networks: {} },
+      engine: { containers: { list: async () => [] }, networks: {}, disks: { awaited: [] } },
       diskState: () => undefined,
+      taskDisks: { shortages: [] },
       clock: new FakeClock(),
     } as unknown as FeatureDeps)
     const reply = await routes[0]?.handler({ signal: new AbortController().signal } as never)

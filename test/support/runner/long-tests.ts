@@ -58,7 +58,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/diagnosis', {
     covers: 'src/features/diagnosis src/daemon/load',
-    tests: 'kept-figures:40 planted-faults:300 healthy-traffic:160',
+    tests: 'kept-figures:40 planted-faults:400 healthy-traffic:160',
   }),
   row('long/pushed-images', {
     covers: 'src/features/pushed-images src/machine/push',
@@ -66,8 +66,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     related: 'upgrade/pushed-images',
   }),
   row('long/disk-cleanup', {
-    covers: 'src/features/disk-cleanup',
-    tests: 'disk-pressure:120 disk-cleaning:400',
+    covers: 'src/features/disk-cleanup src/daemon/task-disks',
+    tests: 'task-disks:80 disk-pressure:120 disk-cleaning:400',
   }),
   row('long/follow', {
     covers: 'src/features/follow',
@@ -76,7 +76,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/image-updates', {
     covers: 'src/features/image-updates',
-    tests: 'image-updates:110 tag-lists:5 image-updates-follow:30',
+    tests: 'image-updates:160 tag-lists:5 image-updates-follow:30',
   }),
   row('long/ingress', {
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
@@ -167,8 +167,9 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/daemon', {
     covers: 'src/daemon src/node src/system src/platform src/features/* agent/* agent/disk agent/kernel deploy/bin',
-    tests: `reboot:45 daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
-      newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90`,
+    tests: `reboot:45 power-failures:90
+      daemon-service:35 node-end:75 disk-full:35 full-node:40 large-requests:15 memory-shortage:85
+      newer-programs:90 old-programs:40 dockerd-beside:30 announced-restart:90 missing-disks:150 wrong-clock:300`,
     related: 'upgrade/one-host',
   }),
   row('long/dashboard', {
@@ -229,7 +230,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/services', {
     covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
     tests: `early-pulls:65 successors:60 placement:45 start-order:30 automation:40 safer-updates:170 guarantees:180
-      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:240`,
+      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:290`,
     related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
   }),
   row('long/simulation', {
@@ -250,8 +251,35 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
-      providers:150 nat:150 server-in-use:200 hardened-quickstart:700`,
+      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:700 cgroups:360
+      diagnosis:1200`,
   }),
+]
+
+/** Sources that read or write the files of cgroups. Labs have their machine's version, which may be 1. */
+const CGROUP_SOURCES = [
+  'agent/engine/container/cgroup-usage.ts',
+  'agent/engine/container/create/host-facts.ts',
+  'agent/engine/container/run/cgroup-limits.ts',
+  'agent/engine/container/run/freezer.ts',
+  'agent/engine/container/run/memory-kills.ts',
+  'agent/engine/container/stats.ts',
+  'agent/engine/container/thread-waits.ts',
+  'agent/engine/runtime/cpu-weight.ts',
+  'agent/engine/runtime/launcher.ts',
+  'agent/engine/runtime/oci-resources.ts',
+  'agent/engine/step/memory-budget.ts',
+  'agent/engine/step/step-limits.ts',
+  'agent/kernel/fake-kernel.ts',
+  'agent/kernel/linux/linux-cgroups.ts',
+  'agent/monitor/join.c',
+  'src/daemon/api/machine-facts.ts',
+  'src/daemon/memory-reserve.ts',
+  'src/features/volumes/node/lease-watchdog.sh',
+  'src/features/volumes/node/leases.ts',
+  'src/features/volumes/node/transfer/freeze-writers.ts',
+  'src/features/volumes/node/transfer/thaw-watchdog.sh',
+  'src/machine/scripts/check-host.sh',
 ]
 
 /** Sources whose rules only tests of other folders show: the starts of those tests' paths below test/hosts. */
@@ -264,6 +292,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'agent/engine/container/database-guard.ts': ['long/compose/up-servers', 'long/compose/scripted-databases'],
   'src/api/engine/databases.ts': ['long/applications/'],
   'manager/control/database-sharing.ts': ['long/applications/'],
+  ...Object.fromEntries(CGROUP_SOURCES.map(source => [source, ['machines/cgroups']])),
 }
 
 export const LONG_TESTS: readonly LongTest[] = TEST_FOLDERS.flatMap(({ tests }) => tests)

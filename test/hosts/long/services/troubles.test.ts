@@ -190,7 +190,8 @@ async function checkMetrics(host: number, count: number): Promise<void> {
     /^shoal_trouble_due\{id="crash-loop\/\w+",kind="crash-loop",severity="critical",subject="crash"\} 1/m,
   )
   assert.match(text, /^shoal_certificate_order_failures\{secret="certificate.secure.test"\} [3-9]/m)
-  for (const [name] of readFileSync('deploy/prometheus/shoal.rules.yml', 'utf8').matchAll(/\bshoal_\w+/g))
+  // The metrics of tasks' disks need a second disk, which long/disk-cleanup/task-disks has.
+  for (const [name] of readFileSync('deploy/prometheus/shoal.rules.yml', 'utf8').matchAll(/\bshoal_(?!task_disk_)\w+/g))
     assert.match(text, new RegExp(`^${name}[{ ]`, 'm'))
   await checkFormat(text)
 }
@@ -238,7 +239,10 @@ test('a lost manager with its tasks is one trouble, and a lost quorum is told on
   const { status, stdout } = await lab.shoal(1, 'status')
   t.diagnostic(stdout)
   assert.equal(status, 2)
-  assert.match(stdout, /^Managers: 1 of 3 reachable, no leader\n\ncritical: The cluster has no leader.*\n.*Missing: h/)
+  assert.match(
+    stdout,
+    /^Managers: 1 of 3 reachable, no leader\n\n(Note: .*\n\n)?critical: The cluster has no leader.*\n.*Missing: h/,
+  )
   await untilTroubles(WORKER, 'node-disconnected h4')
   await Promise.all([2, 3].map(host => lab.start(host, ...FLAGS)))
   await untilTroubles(1)
