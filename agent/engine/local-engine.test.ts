@@ -294,6 +294,17 @@ test('a monitor that disappeared while no engine ran counts as exit code 255', a
   assert.deepEqual([...world.kernel.mounts.table], [])
 })
 
+test('a monitor that was killed while no engine ran is not taken for a power failure', async () => {
+  const world = await open()
+  const monitor = await up(world)
+  const { Id } = await world.engine.containers.inspect('c0')
+  await world.engine[Symbol.asyncDispose]()
+  monitor.vanish()
+  world.kernel.cgroups.write(`/t/docker-${Id}`, 'freezer', 'cgroup.procs', '')
+  const engine = await world.reopen()
+  assert.equal((await engine.containers.inspect('c0')).State?.Error, 'the container monitor went away')
+})
+
 test('restart policies start containers after a reboot without counting a restart', async () => {
   const world = await open()
   const policies = { no: 'exited', 'on-failure': 'running', 'unless-stopped': 'running', always: 'running' }

@@ -8,7 +8,7 @@ export interface ExitStatus {
   readonly oomKilled: boolean
   readonly atMs: number
   /** The monitor disappeared without reporting a status. */ readonly lost?: boolean
-  /** No daemon was connected at that time, usually because of a reboot. */ readonly unwatched?: boolean
+  /** The monitor was lost with its host, which has booted since. */ readonly hasBooted?: boolean
 }
 
 export interface MonitorState {

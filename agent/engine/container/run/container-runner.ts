@@ -211,8 +211,8 @@ function eventAttributes(record: ContainerRecord): Readonly<Record<string, strin
  * A task's error says that its host has ended it: a server exits with 0 then and must still be restarted, and the
  * managers must not take the end for a crash. Other containers get no such error, as in dockerd.
  */
-function errorOf({ lost, unwatched }: ExitStatus, record: ContainerRecord, withMachine: boolean): string {
-  if (lost === true && unwatched !== true) return 'the container monitor went away'
+function errorOf({ lost, hasBooted }: ExitStatus, record: ContainerRecord, withMachine: boolean): string {
+  if (lost === true && hasBooted !== true) return 'the container monitor went away'
   if (!isTask(record)) return ''
   if (lost === true) return HOST_FAILURE
   return withMachine ? HOST_SHUTDOWN : ''

@@ -30,7 +30,7 @@ export interface RestoreOptions extends StartWithDaemonOptions {
   readonly stopsRunning: boolean
 }
 
-const LOST = { code: 255, oomKilled: false, atMs: 0, lost: true, unwatched: true }
+const LOST = { code: 255, oomKilled: false, atMs: 0, lost: true }
 
 /**
  * Restores containers at the daemon's start, after an orderly stop or a crash. Takes over running containers, records
@@ -111,10 +111,12 @@ async function settle(
       await matchKernel(kernel, container, lifecycle.runner)
       return lifecycle.adopt(container, adopted.launched)
     }
+    if (adopted.kind === 'exited') return lifecycle.exited(container, adopted.exit)
+    // A cgroup outlasts a killed monitor, but no boot.
+    const cgroup = lifecycle.runner.cgroupPath(container)
+    const hasBooted = kernel.cgroups.read(cgroup, 'freezer', 'cgroup.procs') === undefined
     // After a reboot, starts do not count as restarts; the restart policies are applied below, as in dockerd.
-    return adopted.kind === 'exited'
-      ? lifecycle.exited(container, adopted.exit)
-      : lifecycle.exited(container, LOST, { isLeft: true })
+    return lifecycle.exited(container, { ...LOST, hasBooted }, { isLeft: true })
   }
   // A crash interrupted the start between the launch and the record. It was never acknowledged.
   if (adopted.kind === 'running') {
