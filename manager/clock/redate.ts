@@ -9,7 +9,8 @@ import type { ResourceKind } from '../store/resource-kind.ts'
 /** Matches the fields that say when something is due, such as `nextAtMs` and `retryAtMs`. */
 const DUE_FIELD = /^(?:next|retry)\w+Ms$/
 /** Matches these and the fields for events, such as `startedAtMs`. */
-const TIME_FIELD = /(?:At|Since|Until)Ms$|^(?:at|since|until|timestamp|notBefore|nextTry|nextInfo|lastExecution)Ms$/
+export const TIME_FIELD =
+  /(?:At|Since|Until)Ms$|^(?:at|since|until|closed|ended|timestamp|notBefore|nextTry|nextInfo|lastExecution)Ms$/
 /** Fields that stay: dates that a user or a certificate has set, and parts that see to a wrong clock themselves. */
 const KEPT_FIELDS: ReadonlySet<string> = new Set([
   ...['expiresAtMs', 'expectedUntilMs', 'removedAtMs', 'renewAtMs', 'certificate.notBeforeMs', 'updatedAtMs'],
