@@ -1,5 +1,5 @@
 /** Lists a repository's snapshots. restic passes over what it cannot read, and still exits with 0. */
-import { withPlausibleTime } from './misdated-snapshots.ts'
+import { withPlausibleTimes } from './misdated-snapshots.ts'
 import { resticFailedError, resticWarnings, retriedOperation } from './restic-errors.ts'
 import type { Restic } from './restic.ts'
 
@@ -14,8 +14,8 @@ export interface ResticSnapshot {
   readonly time: string
   readonly hostname?: string
   readonly tags?: readonly string[]
-  /** Not from restic: the repository dates it later than this host's clock. See withPlausibleTime(). */
-  readonly isInFuture?: boolean
+  /** Not from restic: the repository dates it too late. See withPlausibleTimes(). */
+  readonly isMisdated?: boolean
 }
 
 export interface SnapshotList {
@@ -67,9 +67,7 @@ function parseSnapshots(text: string, nowMs: number): readonly ResticSnapshot[] 
   try {
     const snapshots = (JSON.parse(text) as readonly ResticSnapshot[] | null) ?? []
     if (snapshots.every(({ id, time }) => typeof id === 'string' && Number.isFinite(Date.parse(time))))
-      return snapshots
-        .map(each => withPlausibleTime(each, nowMs))
-        .sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
+      return withPlausibleTimes(snapshots, nowMs).toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time))
   } catch {
     // The error below covers every other output.
   }

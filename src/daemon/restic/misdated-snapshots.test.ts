@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Clock } from '../../base/clock.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'
-import { clockTags, planRetention, withPlausibleTime } from './misdated-snapshots.ts'
+import type { ResticSnapshot } from './list-snapshots.ts'
+import { clockTags, planRetention, withPlausibleTimes } from './misdated-snapshots.ts'
 
 const DAY_MS = 24 * 3_600_000
 const RULES = ['--keep-last=1', '--keep-within=7d']
@@ -11,22 +12,29 @@ const clockAt = (day: number, jumpDays = 0): Clock =>
   Object.assign(new FakeClock(Date.parse(timeOf(day))), { jumpMs: () => jumpDays * DAY_MS })
 const MISDATED = { id: 'misdated', time: timeOf(120), tags: clockTags(clockAt(120, 120)) }
 
+/** The time that the first snapshot is listed with on that day. */
+const listedOn = (day: number, ...snapshots: readonly ResticSnapshot[]): string | undefined =>
+  withPlausibleTimes(snapshots, Date.parse(timeOf(day)))[0]?.time
+
 function planOn(clock: Clock, ...days: readonly number[]): ReturnType<typeof planRetention> {
   const snapshots = [MISDATED, ...days.map(day => ({ id: `day ${day}`, time: timeOf(day) }))]
-  return planRetention(
-    RULES,
-    snapshots.map(each => withPlausibleTime(each, clock.nowMs())),
-    clock,
-  )
+  return planRetention(RULES, withPlausibleTimes(snapshots, clock.nowMs()), clock)
 }
 
 test('a snapshot from a clock that was ahead gets its earlier time, unless its date has come true', () => {
-  assert.equal(withPlausibleTime(MISDATED, Date.parse(timeOf(1))).time, timeOf(0))
-  assert.equal(withPlausibleTime(MISDATED, Date.parse(timeOf(120))).time, timeOf(120))
+  assert.equal(listedOn(1, MISDATED), timeOf(0))
+  assert.equal(listedOn(120, MISDATED, { id: 'earlier', time: timeOf(-1) }), timeOf(120))
+})
+
+test('a date does not come true if the same host has made a backup in between', () => {
+  const between = { id: 'between', time: timeOf(119) }
+  assert.equal(listedOn(120, MISDATED, between), timeOf(0))
+  const others = [{ hostname: 'other' }, { tags: ['node=other'] }, { tags: clockTags(clockAt(119, 120)) }]
+  for (const other of others) assert.equal(listedOn(120, MISDATED, { ...between, ...other }), timeOf(120))
 })
 
 test('a host whose own clock is behind does not redate other snapshots', () => {
-  assert.equal(withPlausibleTime({ id: 'a', time: timeOf(0) }, Date.parse(timeOf(-30))).time, timeOf(0))
+  assert.equal(listedOn(-30, { id: 'a', time: timeOf(0) }), timeOf(0))
 })
 
 test('nothing is removed while the clock may be ahead', () => {

@@ -16,11 +16,31 @@ export function clockTags(clock: Clock): readonly string[] {
   return jumpOf(clock) > 0 ? [`${NOT_BEFORE_TAG}${new Date(expiryNowMs(clock)).toISOString()}`] : []
 }
 
-/** The snapshot with the time of its tag, if its own is in the future. */
-export function withPlausibleTime(snapshot: ResticSnapshot, nowMs: number): ResticSnapshot {
-  if (Date.parse(snapshot.time) <= nowMs + SKEW_MS) return snapshot
-  const tagged = snapshot.tags?.find(tag => tag.startsWith(NOT_BEFORE_TAG))?.slice(NOT_BEFORE_TAG.length) ?? ''
-  return { ...snapshot, isInFuture: true, time: Number.isFinite(Date.parse(tagged)) ? tagged : snapshot.time }
+/**
+ * Gives each misdated snapshot the time of its tag. Its date is in the future, or its own host has refuted it: a host
+ * that was really off between the two times has made no snapshot then.
+ */
+export function withPlausibleTimes(snapshots: readonly ResticSnapshot[], nowMs: number): readonly ResticSnapshot[] {
+  return snapshots.map(snapshot => {
+    const [atMs, notBefore] = [Date.parse(snapshot.time), notBeforeOf(snapshot)]
+    const refutes = (other: ResticSnapshot): boolean =>
+      Date.parse(other.time) > Date.parse(notBefore ?? '') &&
+      Date.parse(other.time) < atMs &&
+      notBeforeOf(other) === undefined &&
+      makerOf(other) === makerOf(snapshot)
+    const isMisdated = atMs > nowMs + SKEW_MS || (notBefore !== undefined && snapshots.some(refutes))
+    return isMisdated ? { ...snapshot, isMisdated, time: notBefore ?? snapshot.time } : snapshot
+  })
+}
+
+function notBeforeOf({ tags }: ResticSnapshot): string | undefined {
+  const time = tags?.find(tag => tag.startsWith(NOT_BEFORE_TAG))?.slice(NOT_BEFORE_TAG.length)
+  return Number.isFinite(Date.parse(time ?? '')) ? time : undefined
+}
+
+/** Host names repeat between clusters, and the cluster's own backups have the same one on all managers. */
+function makerOf({ hostname, tags = [] }: ResticSnapshot): string {
+  return [hostname, ...tags.filter(tag => /^(series|node)=/.test(tag)).sort()].join()
 }
 
 export interface Retention {
@@ -31,7 +51,7 @@ export interface Retention {
 }
 
 /**
- * Adapts retention rules to wrong clocks, so that no snapshot in the future takes the place of another.
+ * Adapts retention rules to wrong clocks, so that no misdated snapshot takes the place of another.
  * @param snapshots those that the rules apply to, oldest first
  * @returns undefined while this host's clock may be ahead: `within=7d` would keep only the backup that it has just made
  */
@@ -41,12 +61,12 @@ export function planRetention(
   clock: Clock,
 ): Retention | undefined {
   if (jumpOf(clock) > 0) return undefined
-  const future = snapshots.filter(({ isInFuture }) => isInFuture)
-  const newestMs = Date.parse(snapshots.findLast(({ isInFuture }) => !isInFuture)?.time ?? '')
+  const misdated = snapshots.filter(({ isMisdated }) => isMisdated)
+  const newestMs = Date.parse(snapshots.findLast(({ isMisdated }) => !isMisdated)?.time ?? '')
   const isSuperseded = ({ time }: ResticSnapshot): boolean =>
     jumpOf(clock) === 0 && Date.parse(time) + KEPT_MS < newestMs
   return {
-    rules: rules.map(rule => rule.replace(/=(\d+)$/, (_, count: string) => `=${Number(count) + future.length}`)),
-    misdated: future.filter(isSuperseded).map(({ id }) => id),
+    rules: rules.map(rule => rule.replace(/=(\d+)$/, (_, count: string) => `=${Number(count) + misdated.length}`)),
+    misdated: misdated.filter(isSuperseded).map(({ id }) => id),
   }
 }

@@ -126,7 +126,8 @@ async function save({ deps, restic, call, entry, signal }: CallScope, folder: st
       createBackup(deps.swarm.manager(), label, { passphrase: call.key, signal }),
     )
   const failures = entry.failures + missingImages.length
-  const tags = [...entryTags({ ...entry, failures }), ...clockTags(deps.clock)].flatMap(tag => ['--tag', tag])
+  const maker = [`node=${deps.swarm.state?.nodeId ?? ''}`, ...clockTags(deps.clock)]
+  const tags = [...entryTags({ ...entry, failures }), ...maker].flatMap(tag => ['--tag', tag])
   // Linking changes the ctime of a blob, but never its content.
   const args = ['backup', '-q', '--json', '--ignore-inode', '--host', 'shoal', ...tags, ROOT]
   const volumes = new Map([[ROOT, folder]])
