@@ -242,7 +242,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
-      running-update:120 restarts:100 cluster-backups:70 interfaces:90
+      running-update:120 restarts:100 cluster-backups:70 interfaces:90 disks:70
       compose-projects:180 services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
