@@ -13,6 +13,7 @@ import type { CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
 import { checkedName } from '../commands/stack/stack-input.ts'
 import { readStdin, sopsFilesOf } from '../stack/load-for-command.ts'
+import { askGit } from '../stack/read-person.ts'
 import { chooseEnvFiles, readComposeSettings, type ComposeSettings } from './compose-settings.ts'
 
 /** The service name used when the folder has only a Dockerfile. */
@@ -121,12 +122,17 @@ export async function loadOptionsOf(
   const given = name ?? variables['COMPOSE_PROJECT_NAME']
   // COMPOSE_ENV_FILES names the production files. A preview reads their preview variants, as it does for .env.
   const previewEnvFiles = envFiles?.map(previewEnvFile).filter(file => existsSync(file))
+  const commit = variables['SHOAL_COMMIT'] === undefined && (await askGit(context, folder, 'rev-parse', 'HEAD'))
   return {
     settings: readComposeSettings(environment, variables),
     ...(isDockerfile
       ? { files: ['-'], folder, stdin: Buffer.from(composeTextOf(files[0] ?? '')) }
       : { files, folder: process.cwd(), ...(files.includes('-') && { stdin: await readStdin(context) }) }),
-    environment: given ? { ...environment, COMPOSE_PROJECT_NAME: given } : environment,
+    environment: {
+      ...environment,
+      ...(given && { COMPOSE_PROJECT_NAME: given }),
+      ...(commit && { SHOAL_COMMIT: commit }),
+    },
     dialect: 'compose',
     sops,
     ...(envFiles && { envFiles: isPreview === true && flags.length === 0 ? previewEnvFiles : envFiles }),
