@@ -68,8 +68,8 @@ export class TaskManager implements AsyncDisposable {
 
   constructor(options: TaskManagerOptions) {
     this.#task = options.task
-    // After a restart, a task that was being drained is checked again.
-    this.#status = { ...options.status, leaving: false }
+    // After a restart, a task that was unhealthy or being drained is checked again.
+    this.#status = withHealth({ ...options.status, leaving: false }, false)
     this.controller = options.controller
     this.#clock = options.clock
     this.#logger = options.logger.with({ taskId: options.task.id })
@@ -222,6 +222,7 @@ export class TaskManager implements AsyncDisposable {
     return {
       mayHaveSome: this.#status.state === 'running',
       leave: () => this.#leave(),
+      reportUnhealthy: isUnhealthy => this.#report(withHealth(this.#status, isUnhealthy)),
       reportStart: report => this.#reportStart(report),
       settled: (state, signal) => this.#settled(this.#task.id, state, signal),
     }
@@ -262,6 +263,10 @@ export class TaskManager implements AsyncDisposable {
       return last
     }
   }
+}
+
+function withHealth({ isUnhealthy: _before, ...status }: TaskStatus, isUnhealthy: boolean): TaskStatus {
+  return isUnhealthy ? { ...status, isUnhealthy } : status
 }
 
 /** Resolves, never rejects, when the signal is aborted. */

@@ -14,6 +14,7 @@ import type { FeatureParts, FeatureWork, LeaderService, ManagerFeature } from '.
 import { LoadCache } from './load/load-cache.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
+import { UnhealthyTasks } from './orchestrator/unhealthy-tasks.ts'
 import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
 import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
@@ -133,6 +134,7 @@ function coreReconcilers({ random, store }: LeaderComponents): readonly Reconcil
     new Allocator(),
     new TaskReaper(),
     new ConstraintEnforcer(),
+    new UnhealthyTasks(),
     new TaskOrphaner(),
     new PublicationReconciler(),
     new ScheduleReconciler(),

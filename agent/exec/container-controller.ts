@@ -15,6 +15,7 @@ import { NO_SOCKETS } from '../engine/container/tcp-sockets.ts'
 import type { CreateContainerRequest, Engine } from '../engine/engine.ts'
 import { linkLayoutIn } from './link-layout.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
+import { awaitStop } from './await-stop.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
@@ -139,7 +140,7 @@ export class ContainerController implements Controller {
     using _opening = this.#reportOpening(container, clients)
     for (;;) {
       const verdict = await waitForVerdict(this.#around.engine, id, ['unhealthy', 'ended'], signal)
-      if (verdict === 'unhealthy') {
+      if (verdict === 'unhealthy' && (await this.#mustStop(clients, signal))) {
         await clients.leave()
         await this.#handOver(clients, signal)
         await this.#failUnhealthy(id)
@@ -471,6 +472,17 @@ export class ContainerController implements Controller {
       if (!ended.signal.aborted) this.#around.logger.debug('cannot report that a task listens', { err })
     })
     return { [Symbol.dispose]: () => ended.abort() }
+  }
+
+  /** Whether the container is still unhealthy once the leader lets it stop. */
+  async #mustStop(clients: TaskClients, signal: AbortSignal): Promise<boolean> {
+    if (clients.reportUnhealthy === undefined || this.#task.oneOff !== undefined) return true
+    await clients.reportUnhealthy(true)
+    const isUnhealthy = async (): Promise<boolean> => verdictOf(await this.#require()) === 'unhealthy'
+    const task = { isSpared: () => this.#task.isSpared, isUnhealthy, clock: this.#around.clock }
+    if (await awaitStop(task, signal)) return true
+    await clients.reportUnhealthy(false)
+    return false
   }
 
   async #failUnhealthy(id: string): Promise<never> {

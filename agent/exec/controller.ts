@@ -40,6 +40,8 @@ export interface TaskClients {
   readonly mayHaveSome: boolean
   /** Asks the managers to withdraw the task from load balancing, because it is about to stop. */
   leave(): Promise<void>
+  /** Tells the managers whether the running task fails its health check. They answer in `Task.isSpared`. */
+  reportUnhealthy?(isUnhealthy: boolean): Promise<void>
   /** Tells the managers why the task does not serve yet. A report that changes nothing is not sent. */
   reportStart?(report: StartReport): Promise<void>
   /**

@@ -83,6 +83,7 @@ export function concernsNode(task: Task, old: Task | undefined): boolean {
     old === undefined ||
     old.desiredState !== task.desiredState ||
     old.nodeId !== task.nodeId ||
+    old.isSpared !== task.isSpared ||
     isTaskLive(old) !== isTaskLive(task)
   )
     return true

@@ -440,6 +440,8 @@ export interface TaskStatus {
   readonly database?: string
   /** it runs without a health check, but does not listen on an exposed port yet */
   readonly isOpening?: boolean
+  /** it fails its health check, and its node asks whether to stop it */
+  readonly isUnhealthy?: boolean
   /** of a pending task; read it with unmetRequirementsOf() */
   readonly unmet?: UnmetRequirements
 }
@@ -543,6 +545,8 @@ export interface Task {
   readonly linkLayout?: LinkLayout
   /** it exited while a dependency was starting, which says nothing about its version */
   readonly isExcused?: boolean
+  /** the leader's answer to `is_unhealthy`. true: it keeps running. false: it may stop */
+  readonly isSpared?: boolean
 }
 
 /**

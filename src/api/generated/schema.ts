@@ -9072,6 +9072,11 @@ export const SCHEMA = {
          "oneof": [
           "isOpening"
          ]
+        },
+        "_isUnhealthy": {
+         "oneof": [
+          "isUnhealthy"
+         ]
         }
        },
        "fields": {
@@ -9147,6 +9152,13 @@ export const SCHEMA = {
         "isOpening": {
          "type": "bool",
          "id": 134,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isUnhealthy": {
+         "type": "bool",
+         "id": 135,
          "options": {
           "proto3_optional": true
          }
@@ -9365,6 +9377,11 @@ export const SCHEMA = {
          "oneof": [
           "isExcused"
          ]
+        },
+        "_isSpared": {
+         "oneof": [
+          "isSpared"
+         ]
         }
        },
        "fields": {
@@ -9524,6 +9541,13 @@ export const SCHEMA = {
         "isExcused": {
          "type": "bool",
          "id": 28,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isSpared": {
+         "type": "bool",
+         "id": 29,
          "options": {
           "proto3_optional": true
          }

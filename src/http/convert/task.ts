@@ -69,9 +69,12 @@ function startText({ initializing, healthOutput, message, err }: TaskStatus): st
   return healthOutput === undefined ? state : `${state}; health check: ${healthOutput}`
 }
 
+const SPARED = 'unhealthy, but kept running until the replacements of other replicas serve'
+
 /** `docker service ps` shows errors only, so a warning stands there, and a loss of data on the task that had it. */
 function errorOf(task: Task): string {
-  const { err, warning, healthOutput } = task.status ?? {}
+  const { err, healthOutput } = task.status ?? {}
+  const warning = task.isSpared === true ? SPARED : task.status?.warning
   const note = isTaskDesired(task) ? warning && `${WARNING_PREFIX}${warning}` : task.volumes?.note
   // `docker service create` takes any error of a starting task for a failure.
   const health = isTaskLive(task) ? undefined : healthOutput && `health check: ${healthOutput}`

@@ -154,7 +154,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
       changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
-      one-address:90 sidecars:90 service-groups:70 secret-variables:110 env-files:5 project-habits:55 written-files:105
+      one-address:90 sidecars:90 service-groups:70 commit-variable:25 secret-variables:110 env-files:5 project-habits:55 written-files:105
       other-changes:160
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-faults:330`,
@@ -230,7 +230,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/services', {
     covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
     tests: `early-pulls:65 successors:60 placement:45 start-order:30 automation:40 safer-updates:170 guarantees:180
-      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:290`,
+      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:290 slow-database:60`,
     related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
   }),
   row('long/simulation', {
