@@ -58,6 +58,7 @@ export class LeaderWork implements AsyncDisposable {
   readonly taskAccessBroker: TaskAccessBroker
   /** The volumes that nodes have reported, which decide about placements. */
   readonly inventories: VolumeInventories
+  readonly failovers: Reconciler | undefined
   readonly #store: ObjectStore
   readonly #ofFeatures: ReadonlyMap<ManagerFeature, FeatureWork | undefined>
   /** All but the dispatcher, in the order of their start. */
@@ -70,6 +71,7 @@ export class LeaderWork implements AsyncDisposable {
     components.troubleMonitor?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
     this.inventories = works.find(work => work?.inventories)?.inventories ?? NO_INVENTORIES
+    this.failovers = works.find(work => work?.failovers)?.failovers
     const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
     const rootRotation = new RootRotation({
       store,

@@ -346,6 +346,7 @@ export class Manager implements AsyncDisposable {
       managers: () => this.#peers(),
       hasLeader: () => this.#gate.current !== undefined,
       inventories: () => workOf(this.#gate).inventories,
+      failovers: () => workOf(this.#gate).failovers,
       readLogs: (request, signal) => workOf(this.#gate).logBroker.subscribe(request, { ...OWN_CALL, signal }),
     }
   }

@@ -70,7 +70,7 @@ import { ADDRESS_REQUEST_TIMEOUT_MS } from '../../src/api/swarm/address-report.t
 /** How long a survey waits for a node that is connected but silent. */
 const SURVEY_MS = 3_000
 /** A node is down after this many heartbeat periods without a heartbeat. */
-const GRACE_PERIODS = 3
+export const GRACE_PERIODS = 3
 /** A heartbeat is late when it follows the previous one by this many periods. */
 const LATE_PERIODS = 1.5
 /** A registration is late when it has been queued for this long. */

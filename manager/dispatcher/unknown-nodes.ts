@@ -9,7 +9,7 @@ import { RESTART_GRACE_MS } from './node-session.ts'
 import type { Overload } from './overload.ts'
 
 /** Heartbeat periods until an unknown node is down: agents have to find the new leader first. */
-const GRACE_PERIODS_UNKNOWN = 6
+export const GRACE_PERIODS_UNKNOWN = 6
 const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change in cluster'
 
 export interface UnknownNodesDeps {

@@ -26,6 +26,8 @@ export interface FeatureParts {
   readonly troubles?: TroubleSource | undefined
   /** On the leader: the volumes that nodes have reported. */
   readonly inventories?: () => VolumeInventories
+  /** On the leader: see FeatureWork.failovers. */
+  readonly failovers?: () => Reconciler | undefined
   /** On the leader: logs from the nodes, as encoded SubscribeLogsMessages. */
   readonly readLogs?: (request: SubscribeLogsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>
 }
@@ -53,6 +55,8 @@ export interface FeatureWork {
   readonly services?: readonly LeaderService[]
   /** The volumes that nodes have reported, for the scheduler. Only one feature provides them. */
   readonly inventories?: VolumeInventories
+  /** The reconciler that fails a node's volumes over, for forecasts. It keeps no state. Its key is the node's id. */
+  readonly failovers?: Reconciler
 }
 
 /** All that a manager knows of a feature. src/features/manager.ts lists them. */

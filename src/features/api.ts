@@ -8,6 +8,7 @@ import { ingressApi } from './ingress/api/feature.ts'
 import { previewsApi } from './previews/api.ts'
 import { followApi } from './follow/api/feature.ts'
 import { keptLogsApi } from './kept-logs/api/feature.ts'
+import { nodeLossApi } from './node-loss/api/feature.ts'
 import { oneOffTasksApi } from './one-off-tasks/api.ts'
 import { portForwardApi } from './port-forward/api.ts'
 import { pushedImagesApi } from './pushed-images/api/feature.ts'
@@ -28,6 +29,7 @@ export const API_FEATURES: readonly DaemonFeature[] = [
   ingressApi,
   imageUpdatesApi,
   keptLogsApi,
+  nodeLossApi,
   oneOffTasksApi,
   portForwardApi,
   removedServicesApi,

@@ -12,6 +12,7 @@ import type { ManagerFeature } from '../../manager/feature/feature.ts'
 import { FOLLOWED_STACKS } from './follow/manager/feature.ts'
 import { ingress } from './ingress/manager/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/manager/feature.ts'
+import { NODE_LOSS } from './node-loss/manager/feature.ts'
 import { ONE_OFF_TASKS } from './one-off-tasks/manager/feature.ts'
 import { PREVIEWS } from './previews/manager/feature.ts'
 import { pushedImages } from './pushed-images/manager/feature.ts'
@@ -39,6 +40,7 @@ export function managerFeatures(io: ManagerIo = {}): readonly ManagerFeature[] {
     FOLLOWED_STACKS,
     ingress(io.certificateAuthority),
     IMAGE_UPDATES,
+    NODE_LOSS,
     ONE_OFF_TASKS,
     PREVIEWS,
     REMOVED_SERVICES,

@@ -419,6 +419,7 @@ import type {
   SubscribeLogsRequest,
   SubscriptionMessage,
 } from './logs.ts'
+import type { ForecastLossRequest, IngressAddresses, LossForecast, ServiceLoss, VolumeLoss } from './node-loss.ts'
 import type {
   AddressCheck,
   AddressReport,
@@ -913,6 +914,7 @@ export interface MessageTypes {
   readonly FollowSource: FollowSource
   readonly FollowStatus: FollowStatus
   readonly FollowedStack: FollowedStack
+  readonly ForecastLossRequest: ForecastLossRequest
   readonly ForecastNodesRequest: ForecastNodesRequest
   readonly ForecastNodesResponse: ForecastNodesResponse
   readonly FrontendPingRequest: FrontendPingRequest
@@ -952,6 +954,7 @@ export interface MessageTypes {
   readonly ImageUpdateStatus: ImageUpdateStatus
   readonly ImageWatch: ImageWatch
   readonly ImagesChanged: ImagesChanged
+  readonly IngressAddresses: IngressAddresses
   readonly IpamConfig: IpamConfig
   readonly IpamOptions: IpamOptions
   readonly IssueCertificateRequest: IssueCertificateRequest
@@ -1005,6 +1008,7 @@ export interface MessageTypes {
   readonly LogOptions: LogOptions
   readonly LogSelector: LogSelector
   readonly LooseVolume: LooseVolume
+  readonly LossForecast: LossForecast
   readonly ManagerStatus: ManagerStatus
   readonly ManagerStatusRequest: ManagerStatusRequest
   readonly ManagerStatusResponse: ManagerStatusResponse
@@ -1192,6 +1196,7 @@ export interface MessageTypes {
   readonly SentAlert: SentAlert
   readonly SentFile: SentFile
   readonly Service: Service
+  readonly ServiceLoss: ServiceLoss
   readonly ServiceSpec: ServiceSpec
   readonly ServiceStatus: ServiceStatus
   readonly SessionMessage: SessionMessage
@@ -1313,6 +1318,7 @@ export interface MessageTypes {
   readonly VolumeHistory: VolumeHistory
   readonly VolumeHook: VolumeHook
   readonly VolumeInventory: VolumeInventory
+  readonly VolumeLoss: VolumeLoss
   readonly VolumeOptions: VolumeOptions
   readonly VolumeSnapshot: VolumeSnapshot
   readonly VolumeSnapshots: VolumeSnapshots

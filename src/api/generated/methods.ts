@@ -211,6 +211,7 @@ import type {
   WatchFollowsRequest,
   WebhookSecret,
 } from './follow.ts'
+import type { ForecastLossRequest, LossForecast } from './node-loss.ts'
 import type { GetRemovedServicesRequest, RemovedServices } from './removed-services.ts'
 import type {
   GetRootCaRequest,
@@ -839,6 +840,15 @@ export const LOG_BROKER_RPC = {
     'client-stream',
     'PublishLogsMessage',
     'PublishLogsResponse',
+  ),
+}
+
+export const NODE_LOSS_RPC = {
+  forecast: rpcMethod<ForecastLossRequest, LossForecast>(
+    'shoal.v1.NodeLoss/Forecast',
+    'unary',
+    'ForecastLossRequest',
+    'LossForecast',
   ),
 }
 

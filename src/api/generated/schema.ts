@@ -7932,6 +7932,132 @@ export const SCHEMA = {
       "PublishLogsResponse": {
        "fields": {}
       },
+      "LossObstacle": {
+       "values": {
+        "none": 0,
+        "majority": 1,
+        "lease": 2,
+        "data": 3,
+        "placement": 4,
+        "policy": 5,
+        "dependency": 6
+       }
+      },
+      "ServiceLoss": {
+       "oneofs": {
+        "_downMs": {
+         "oneof": [
+          "downMs"
+         ]
+        }
+       },
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "replicas": {
+         "type": "uint32",
+         "id": 2
+        },
+        "remaining": {
+         "type": "uint32",
+         "id": 3
+        },
+        "downMs": {
+         "type": "int64",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "obstacle": {
+         "type": "LossObstacle",
+         "id": 5
+        }
+       }
+      },
+      "VolumeLoss": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "copyAtMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "backupAtMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "failsOver": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "IngressAddresses": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "addresses": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "LossForecast": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "hostname": {
+         "type": "string",
+         "id": 2
+        },
+        "managers": {
+         "type": "uint32",
+         "id": 3
+        },
+        "remainingManagers": {
+         "type": "uint32",
+         "id": 4
+        },
+        "services": {
+         "rule": "repeated",
+         "type": "ServiceLoss",
+         "id": 5
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "VolumeLoss",
+         "id": 6
+        },
+        "hosts": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 7
+        },
+        "ingress": {
+         "rule": "repeated",
+         "type": "IngressAddresses",
+         "id": 8
+        }
+       }
+      },
+      "ForecastLossRequest": {
+       "fields": {
+        "node": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
       "Meta": {
        "fields": {
         "version": {

@@ -23,6 +23,7 @@ const OF_VIEWERS = new RegExp(
   '^(HEAD /_ping|DELETE /shoal/session|POST /shoal/ingress/check|GET /(_ping|version|info|events|' +
     'shoal/(alerts|troubles|previews|image-updates|live|load|logs|audit|tasks/{id}/placement)|' +
     'shoal/(follows|stacks/{name}(/follow|/diff)?)|shoal/(ingress(/logs|/traffic)?|network/doctor)|' +
+    'shoal/nodes/{id}/loss|' +
     'shoal/services/{id}/why|(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )

@@ -14,6 +14,7 @@ import { IMAGE_UPDATES } from './image-updates/feature.ts'
 import { MISTAKEN } from './mistakes/feature.ts'
 import { NETWORKS, ROUTES } from './networks/feature.ts'
 import { NETWORK_KINDS } from './networks/kinds.ts'
+import { NODE_LOSS } from './node-loss/feature.ts'
 import { NODES } from './nodes/feature.ts'
 import { OBSERVING } from './observing/feature.ts'
 import { ONE_OFFS } from './one-offs/feature.ts'
@@ -75,4 +76,5 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   STATUS,
   ALERTS,
   ALERT_SETTINGS,
+  NODE_LOSS,
 ]

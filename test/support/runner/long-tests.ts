@@ -110,6 +110,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'previews:130',
     related: 'upgrade/previews',
   }),
+  row('long/node-loss', { covers: 'src/features/node-loss', tests: 'power-cuts:240' }),
   row('long/removed-services', {
     covers: 'src/features/removed-services src/cli/commands/compose',
     tests: 'down:70',

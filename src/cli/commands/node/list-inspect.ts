@@ -1,3 +1,4 @@
+import { lossLines, readLoss } from '../../../features/node-loss/cli.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/flag-lists.ts'
@@ -38,6 +39,9 @@ export const NODE_INSPECT = command({
   run: async (context, { words, flags }) =>
     inspectPretty(context, words, flags, {
       get: async ref => readNode(context, ref),
-      describe: describeNode,
+      describe: async node => {
+        const loss = node.Status?.State === 'down' ? undefined : await readLoss(context.api(), node.ID ?? '')
+        return [describeNode(node), ...(loss === undefined ? [] : lossLines(loss))].join('\n')
+      },
     }),
 })

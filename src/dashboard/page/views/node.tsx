@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { LossPanel } from '../../../features/node-loss/page.tsx'
 import type { NodeSummary, Slot } from '../../model/overview.ts'
 import { counted, duration, percent, size, timeOfDay } from '../../model/format.ts'
 import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
@@ -122,6 +123,7 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
               }}
             />
           </Panel>
+          {!isDown && <LossPanel nodeId={node.id} />}
           <NodeLabels node={node} />
         </div>
       </div>

@@ -47,6 +47,7 @@ export const VOLUMES: ManagerFeature<VolumeLeaderServices> = {
       volumes,
       backups,
       inventories: volumes.inventories,
+      failovers: volumes.reconciler,
       services: [volumes, backups],
       reconcilers: [volumes.reconciler, backups.reconciler],
     }

@@ -184,9 +184,13 @@ for (const [at, line] of CONTAINER_LINES.entries())
     assert.deepEqual(outcomes.shoal?.[at], outcomes.docker?.[at])
   })
 
-/** Without ids, times and the blanks after them, which differ from call to call, and without the program's name. */
+/**
+ * Without ids, times and the blanks after them, which differ from call to call, and without the program's name and the
+ * forecast that only `shoal` adds to a node.
+ */
 function normalised(text: string, prefix: string): string {
   return withSortedKeys(text)
+    .replace(/^If this node is lost:[^]*/m, '')
     .replaceAll(prefix, '~')
     .replace(/\b(docker|shoal)\b/gi, 'CLI')
     .replace(/\b(sha256:)?[0-9a-f]{64}\b|\b[0-9a-z]{25}\b|\b[0-9a-f]{12}\b/g, 'ID')
