@@ -64,7 +64,6 @@ function slownessFindings(context: DetectionContext, service: Service, count: Re
       graceMs: graceMsOf(service),
       holdMs: HOLD_MS,
       causedBy,
-      effect: 'Services that have become slow',
       title: `Requests to ${name} have become slow`,
       cause: `Pages that used to come within a second now take ${SLOWED_MS / SECOND_MS} seconds or more.`,
       remedy: `"shoal service why ${name}" looks for the cause.`,

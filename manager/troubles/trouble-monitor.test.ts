@@ -368,6 +368,17 @@ test("a stack's rollback after a failure is listed for twelve hours, and one by 
   assert.deepEqual(await world.after(MINUTE_MS), [])
 })
 
+test('a version that was rolled back for its errors is not said to have failed to start', async () => {
+  const outcome = { state: 'failed', cause: 'http-errors', service: 'shop_web' } as const
+  const revisions = [
+    { number: 2, createdAtMs: START_MS, outcome },
+    { number: 3, createdAtMs: START_MS, message: 'rollback to 1 after a failure' },
+  ]
+  await using world = await watching([{ stack: { id: 'shop', spec: { annotations: { name: 'shop' } }, revisions } }])
+  await world.after(10_000)
+  assert.equal(world.state.list.troubles[0]?.cause, 'Service shop_web answered with errors.')
+})
+
 test('a stack counts as rolled back only once its rollback has succeeded', async () => {
   const stack = (state: OutcomeState): Draft<StoreObject> => ({
     stack: {

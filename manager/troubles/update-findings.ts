@@ -226,8 +226,10 @@ function stackRollback(
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
   const { cause, service = '', reason = '' } = failed?.outcome ?? {}
-  const why = task && cause !== 'address' && explainFailure(context.view, task, NEW_TASK)
-  const fault = `${service ? `Service ${service}` : 'A service'} ${cause === 'address' ? reason : 'did not start'}.`
+  const hasStarted = cause === 'address' || cause === 'http-errors'
+  const why = task && !hasStarted && explainFailure(context.view, task, NEW_TASK)
+  const what = cause === 'address' ? reason : hasStarted ? 'answered with errors' : 'did not start'
+  const fault = `${service ? `Service ${service}` : 'A service'} ${what}.`
   return [
     {
       kind: 'rolled-back',
