@@ -139,6 +139,7 @@ function servicesBeside(service: Service, services: readonly Service[]): readonl
 
 function peerOf(service: Service, other: Service, liveTasks: readonly Task[]): Peer {
   const tasks = liveTasks.filter(({ serviceId }) => serviceId === other.id)
+  const callers = liveTasks.filter(({ serviceId }) => serviceId === service.id)
   const isLasting = other.id !== service.id && !isJobMode(serviceMode(other))
   return {
     id: other.id,
@@ -146,6 +147,7 @@ function peerOf(service: Service, other: Service, liveTasks: readonly Task[]): P
     addresses: tasks.flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses)),
     isDatabase: tasks.some(isDatabaseTask),
     isNeeded: isLasting && dependsOn(service, other),
+    isRemote: isLasting && tasks.some(({ nodeId }) => callers.some(caller => caller.nodeId !== nodeId)),
     isDown: isLasting && !tasks.some(isTaskServing),
     isStopped: other.spec?.replicated?.replicas === 0,
     servingSinceMs: Math.min(...tasks.filter(isTaskServing).map(({ status }) => status?.appliedAtMs ?? 0)),
@@ -202,7 +204,8 @@ function seriesToJson(range: DiagnosisRange, points: ByAge<Total>, nowMs: number
 }
 
 function requestFiguresOf({ requests, errors, unanswered, times }: RequestCounts): RequestFigures {
-  const median = percentileMs(times, 0.5)
+  // The few answers of a site that hangs say nothing about how long its visitors wait.
+  const median = unanswered > requests / 2 ? undefined : percentileMs(times, 0.5)
   return {
     Requests: requests,
     Errors: errors,

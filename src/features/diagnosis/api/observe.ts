@@ -24,6 +24,8 @@ export interface Peer {
   readonly isDatabase: boolean
   /** The subject's spec shows that it depends on this service. */
   readonly isNeeded: boolean
+  /** Requests of the subject's tasks to it cross the network between nodes. */
+  readonly isRemote: boolean
   /** No task serves, and it is no job. */
   readonly isDown: boolean
   /** It is scaled to zero. */

@@ -61,6 +61,7 @@ function peer(name: string, facts: Partial<Peer>): Peer {
     addresses: [],
     isDatabase: false,
     isNeeded: false,
+    isRemote: false,
     isDown: false,
     isStopped: false,
     servingSinceMs: 0,
@@ -239,6 +240,32 @@ const CASES: readonly (readonly [what: string, scene: Scene, expected: RegExp])[
     'errors after a dependency has come back',
     { ...always({ errors: 6 }), dependencies: [peer('db', { servingSinceMs: NOW_MS - 9_000 })] },
     /^unknown: .*db has only just started/,
+  ],
+  ['a stopped dependency that makes a site wait', { ...always({ ms: 6_000 }), ...stoppedCache(true) }, /^dependency/],
+  [
+    'late errors, with a dependency on another node',
+    { ...always({ ms: 20_000, errors: 10 }), dependencies: [peer('db', { isRemote: true })] },
+    /^unknown: .*its calls to db get no answer/,
+  ],
+  [
+    'quick errors, with a dependency on another node',
+    { ...always({ errors: 10 }), dependencies: [peer('db', { isRemote: true })] },
+    /^application/,
+  ],
+  [
+    'errors while the ingress cannot reach the tasks',
+    {
+      ...always({ errors: 10 }),
+      troubles: [
+        make('Trouble', { kind: 'route-broken', id: 'route-broken/web/tasks', title: 'Visitors cannot reach web' }),
+      ],
+    },
+    /^trouble: Visitors cannot reach web/,
+  ],
+  [
+    'a path that was quick, and now holds its responses',
+    { work: age => [{}, { path: '/checkout', ms: age > 14 ? 30 : 15_000 }] },
+    /^unknown: .*whether \/checkout has become slow/,
   ],
   ['a stopped dependency beside good answers', { ...always({}), ...stoppedCache(true) }, /^none/],
   [

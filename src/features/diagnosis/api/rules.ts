@@ -1,23 +1,33 @@
 /** The rules that name one cause. docs/reference/diagnosis.md lists them in the same order. */
 import { doRequestsFail } from '../../../api/swarm/trouble/failing-requests.ts'
 import { LONG_POLL_PATH } from '../../../api/swarm/http/long-polls.ts'
-import { OTHER_PATHS, percentileMs, REQUEST_STEP_MS, type RequestCounts } from '../../../api/swarm/response-times.ts'
+import { SLOWED_MS } from '../../../api/swarm/trouble/slow-responses.ts'
+import {
+  countTimes,
+  OTHER_PATHS,
+  percentileMs,
+  REQUEST_STEP_MS,
+  type RequestCounts,
+} from '../../../api/swarm/response-times.ts'
 import { counted, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { millisecondsText, percentText, type Verdict } from '../model.ts'
 import { responseMs, totalOf, type Usage } from '../node/sums.ts'
-import type { Observations, ObservedTask } from './observe.ts'
+import type { Observations, ObservedTask, Peer } from './observe.ts'
 import {
   BAD_SHARE,
   badRequests,
   busyMs,
   medianMs,
   SAMPLE_MIN,
+  SLOW_MS,
   slowRequests,
   trafficOf,
   without,
   type Traffic,
 } from './traffic.ts'
 import {
+  calledNames,
+  doctorText,
   downPeersText,
   errorText,
   fromTrouble,
@@ -29,6 +39,7 @@ import {
   processes,
   raiseLimit,
   refaultText,
+  remoteNames,
   retransmitText,
   rollBack,
   size,
@@ -86,10 +97,13 @@ const RULES: readonly Rule[] = [
   failingRevision,
   onePath,
   tooFewBadRequests,
+  unreachableSite,
+  timeouts,
   failingApplication,
   slowApplication,
   tooFewRequests,
   noPageFound,
+  slowedPath,
 ]
 
 export function verdictOf(seen: Observations): Verdict {
@@ -163,13 +177,16 @@ function down({ name, isDown, desiredTasks, troubles }: Observations): Verdict |
     : verdict('down', `${name} is down`, ['None of its tasks is serving.'], `\`shoal service ps ${name}\` shows why.`)
 }
 
-/** Only while requests fail: a service that does without its dependency may be slow for another reason. */
+/** Only while requests fail: a service that is merely slow gets this verdict if no other cause is found. */
 function dependencyDown(seen: Observations, traffic: Traffic): Verdict | undefined {
   const { counts, hasErrors, isHanging } = traffic
   const missing = seen.downPeers.find(({ isNeeded }) => isNeeded)
   if (missing === undefined || !(hasErrors || isHanging || doRequestsFail({ total: counts.requests, ...counts })))
     return undefined
-  const { name, isStopped } = missing
+  return missingDependency(seen, traffic, missing)
+}
+
+function missingDependency(seen: Observations, traffic: Traffic, { name, isStopped }: Peer): Verdict {
   return verdict(
     'dependency',
     `${seen.name} depends on ${name}, which is down`,
@@ -377,6 +394,29 @@ function tooFewBadRequests(seen: Observations, { counts, isHanging }: Traffic): 
   )
 }
 
+/** The ingress has seen that its connections to the tasks fail, so the errors are not theirs. */
+function unreachableSite({ troubles }: Observations, { hasErrors, isSlow }: Traffic): Verdict | undefined {
+  const trouble = troubles.find(({ kind, id }) => kind === 'route-broken' && id.endsWith('/tasks'))
+  return trouble !== undefined && (hasErrors || isSlow) ? fromTrouble(trouble) : undefined
+}
+
+/** Errors that come only after many seconds are usually timeouts of a call. */
+function timeouts(seen: Observations, traffic: Traffic): Verdict | undefined {
+  const { errors, times } = traffic.counts
+  const late = countTimes(times) - countTimes(times, SLOWED_MS)
+  if (!traffic.isFailing || late < errors || remoteNames(seen) === '') return undefined
+  return verdict(
+    'unknown',
+    `I cannot tell whether the application fails, or its calls to ${remoteNames(seen)} get no answer`,
+    [
+      symptom(seen, traffic),
+      `${counted(late, 'response')} took over ${SLOWED_MS / 1000} seconds.`,
+      downPeersText(seen),
+    ],
+    `Read \`shoal service logs ${seen.name}\`.${doctorText(seen)}`,
+  )
+}
+
 function failingApplication(seen: Observations, traffic: Traffic): Verdict | undefined {
   const { counts, hasErrors, isFailing, isSlow } = traffic
   if (!hasErrors || (isSlow && !isFailing && seen.usage !== undefined)) return undefined
@@ -389,12 +429,12 @@ function failingApplication(seen: Observations, traffic: Traffic): Verdict | und
       `Ask again in a minute, or read \`shoal service logs ${seen.name}\`.`,
     )
   const fault = doRequestsFail({ total: counts.requests, ...counts }) ? 'requests fail' : 'some requests get errors'
-  const called = someNames(seen.dependencies.flatMap(({ name }) => (name === seen.name ? [] : name)))
+  const called = calledNames(seen)
   return verdict(
     'application',
     `In the application: ${fault}`,
     [symptom(seen, traffic), downPeersText(seen)],
-    `Read \`shoal service logs ${seen.name}\`${called && `, also for errors from ${called}`}.`,
+    `Read \`shoal service logs ${seen.name}\`${called && `, also for errors from ${called}`}.${doctorText(seen)}`,
   )
 }
 
@@ -411,6 +451,8 @@ function slowApplication(seen: Observations, traffic: Traffic): Verdict | undefi
       evidence,
       'Profile it, or add workers or replicas.',
     )
+  const missing = seen.downPeers.find(({ isNeeded }) => isNeeded)
+  if (missing !== undefined) return missingDependency(seen, traffic, missing)
   if (waitingMs === undefined)
     return verdict(
       'unknown',
@@ -429,7 +471,8 @@ function slowApplication(seen: Observations, traffic: Traffic): Verdict | undefi
       [...evidence, `They had to send ${retransmitText(seen, seen.usage)}.`],
       `Run \`shoal network doctor\`, and read ${logs}.`,
     )
-  const remedy = `Look at what it calls (a database, another service, a disk), its number of workers, and ${logs}.`
+  const called = calledNames(seen) || 'a database, another service'
+  const remedy = `Look at what it calls (${called}, a disk), its number of workers, and ${logs}.${doctorText(seen)}`
   return verdict('application', 'In the application: it waits rather than computes', evidence, remedy)
 }
 
@@ -464,6 +507,25 @@ function noPageFound(seen: Observations, { counts, paths }: Traffic): Verdict | 
     'I cannot tell: no request was for a known page',
     [`All ${counts.requests} requests in ${windowText(seen)} got status 404, or their paths were not counted.`],
     `\`shoal ingress logs ${seen.name}\` lists them. Use the site, and ask again.`,
+  )
+}
+
+/** A path that holds all its responses now, and was quick before, may be an overloaded page instead of a long poll. */
+function slowedPath({ hourPaths }: Observations, { longPolls }: Traffic): Verdict | undefined {
+  const quickOf = (key: string): number =>
+    countTimes(hourPaths.find(path => path.key === key)?.counts.times ?? [], SLOW_MS)
+  const slowed = longPolls.find(
+    ({ key, counts }) =>
+      !LONG_POLL_PATH.test(key) && countTimes(counts.times, SLOW_MS) === 0 && quickOf(key) >= REQUESTS_MIN,
+  )
+  if (slowed === undefined) return undefined
+  return verdict(
+    'unknown',
+    `I cannot tell whether ${slowed.key} has become slow, or is a long poll`,
+    [
+      `Its median is ${medianText(slowed.counts)}. Earlier in the hour, ${quickOf(slowed.key)} of its requests were quick.`,
+    ],
+    'If that is no long poll, look at the number of workers, and at the code and the queries behind it.',
   )
 }
 

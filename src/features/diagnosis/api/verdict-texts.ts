@@ -100,6 +100,19 @@ export function retransmitText(seen: Observations, { segments = 0, retransmits =
   return `${retransmits} of ${segments} TCP segments again in ${windowText(seen)}`
 }
 
+export function calledNames(seen: Observations): string {
+  return someNames(seen.dependencies.flatMap(({ name }) => (name === seen.name ? [] : name)))
+}
+
+/** The dependencies on other nodes. Shoal does not see the calls to them, which the network may lose. */
+export function remoteNames({ dependencies }: Observations): string {
+  return someNames(dependencies.flatMap(({ name, isRemote }) => (isRemote ? name : [])))
+}
+
+export function doctorText(seen: Observations): string {
+  return remoteNames(seen) && ` \`shoal network doctor\` tests the way to ${remoteNames(seen)}.`
+}
+
 /** Services that the application may need, although nothing shows that they are the cause. */
 export function downPeersText({ downPeers }: Observations): string | false {
   return downPeers.length > 0 && `On its networks, no task serves for ${someNames(downPeers.map(({ name }) => name))}.`
