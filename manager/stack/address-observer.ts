@@ -123,8 +123,9 @@ export class AddressObserver implements AsyncDisposable {
         signal,
       )
       const hasFailed = stored?.isFinal === true
-      const isLate = clock.monotonicMs() - beganMs >= patienceMs(view, seen, clock.nowMs())
-      const report = { ...seen, isFinal: seen.isFinal || isLate }
+      const known = moreTelling(stored, seen)
+      const isLate = clock.monotonicMs() - beganMs >= patienceMs(view, known, clock.nowMs())
+      const report = { ...known, isFinal: known.isFinal || isLate }
       if (hasFailed ? hasRecovered(stored, seen) : !isSameData(report, stored))
         await this.#store(name, key, report, signal).catch((err: unknown) =>
           logger.debug('failed to store the observed addresses', { stack: name, err }),
@@ -191,6 +192,12 @@ function withHistory(
       ...(checksResponses && { earlierStatus }),
     }
   }
+}
+
+/** A proxy that is busy with a change cannot be asked. That must not clear a service that was seen to be at fault. */
+export function moreTelling(stored: AddressReport | undefined, seen: AddressReport): AddressReport {
+  const isProxyBusy = !seen.isFinal && addressFault(seen)?.service === ''
+  return isProxyBusy && stored !== undefined && addressFault(stored)?.service ? stored : seen
 }
 
 /** How long a fault may last. Errors get the service's warm-up, and its listen timeout if it may still be starting. */
