@@ -66,7 +66,9 @@ const rolledBack = (withinSeconds: number, ...says: readonly string[]): Wanted =
   withinSeconds,
   ...(says.length > 0 && { says }),
 })
-const eachSecond = (seconds: number, step: string): string => `for i in $(seq ${seconds}); do ${step}; sleep 1; done`
+/** It goes by the clock, since counted steps take longer on a crowded machine. */
+const eachSecond = (seconds: number, step: string): string =>
+  `sleep ${seconds} & end=$!; i=0; while [ -e /proc/$end ]; do i=$((i + 1)); ${step}; sleep 1; done`
 const supervised = (child: string, log: string): string =>
   `while :; do sh -c '${child}; echo "cannot start: bad setting"; exit 1' >>${log}; sleep 1; done`
 /** Writes 1 MB a second. */

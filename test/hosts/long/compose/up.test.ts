@@ -39,8 +39,8 @@ before(async () => {
   developer = await Developer.at(lab, sshd)
   shop = developer.folder('My Shop', {
     'compose.yaml': compose(8080, JOB + database('data')),
-    'compose.override.yaml': 'services: { web: { environment: { COLOR: "${COLOR}" } } }',
-    '.env': '\uFEFFCOLOR=green\r\n',
+    'compose.override.yaml': 'services: { web: { environment: { THEME: "${THEME}" } } }',
+    '.env': '\uFEFFTHEME=green\r\n',
     Dockerfile: DOCKERFILE,
     version: 'v1',
   })
@@ -61,7 +61,7 @@ test('a folder becomes a stack on the only known cluster, and its address is pri
   assert.match(said, /^\+ service myshop_web/m)
   assert.match(said, /myshop is up \(revision 1\)\n {2}myshop_web {2}http:\/\/10\.99\.0\.1:8080\/$/m)
   assert.equal(await lab.fetch(1, 8080), 'v1')
-  assert.equal(await lab.ok(1, 'exec', 'myshop_web.1', 'sh', '-c', 'echo $COLOR'), 'green')
+  assert.equal(await lab.ok(1, 'exec', 'myshop_web.1', 'sh', '-c', 'echo $THEME'), 'green')
   await lab.ok(1, 'exec', 'myshop_db.1', 'sh', '-c', 'echo kept >/data/file')
 })
 
