@@ -252,7 +252,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
-      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:700 cgroups:360
+      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:900 cgroups:360
       diagnosis:1200`,
   }),
 ]

@@ -4,7 +4,7 @@ import type { LossForecast } from '../../../../src/api/generated/node-loss.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
 import { heartbeatPeriodMsOf } from '../../../../src/api/swarm/defaults.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
-import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import { isGoodImage } from '../behaviour.ts'
 import type { WorldFeature } from '../feature.ts'
 import { healthyContainers, imageOf, isServer, nameOf } from '../services.ts'
 import { RECOVERY_MS, type World } from '../world.ts'
@@ -69,7 +69,7 @@ async function loseNode(world: World): Promise<void> {
 
 /** A forecast assumes that a replacement works. */
 function startsWell(image: string): boolean {
-  return isGoodImage(image) && !['hangs', 'imports'].includes(behaviourOf(image).kind)
+  return isGoodImage(image) && !/hangs|imports/.test(image)
 }
 
 function serviceMistake(world: World, { services }: LossForecast, watched: Watched): string | undefined {
