@@ -297,10 +297,8 @@ test('a monitor that disappeared while no engine ran counts as exit code 255', a
 test('a monitor that was killed while no engine ran is not taken for a power failure', async () => {
   const world = await open()
   const monitor = await up(world)
-  const { Id } = await world.engine.containers.inspect('c0')
   await world.engine[Symbol.asyncDispose]()
   monitor.vanish()
-  world.kernel.cgroups.write(`/t/docker-${Id}`, 'freezer', 'cgroup.procs', '')
   const engine = await world.reopen()
   assert.equal((await engine.containers.inspect('c0')).State?.Error, 'the container monitor went away')
 })

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../../../src/base/logger.ts'
@@ -112,9 +113,8 @@ async function settle(
       return lifecycle.adopt(container, adopted.launched)
     }
     if (adopted.kind === 'exited') return lifecycle.exited(container, adopted.exit)
-    // A cgroup outlasts a killed monitor, but no boot.
-    const cgroup = lifecycle.runner.cgroupPath(container)
-    const hasBooted = kernel.cgroups.read(cgroup, 'freezer', 'cgroup.procs') === undefined
+    // The container's folder in the exec root outlasts a killed monitor, but no boot.
+    const hasBooted = !existsSync(launcher.directory(container.id))
     // After a reboot, starts do not count as restarts; the restart policies are applied below, as in dockerd.
     return lifecycle.exited(container, { ...LOST, hasBooted }, { isLeft: true })
   }

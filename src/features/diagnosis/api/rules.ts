@@ -523,7 +523,8 @@ function slowedPath({ hourPaths }: Observations, { longPolls }: Traffic): Verdic
     'unknown',
     `I cannot tell whether ${slowed.key} has become slow, or is a long poll`,
     [
-      `Its median is ${medianText(slowed.counts)}. Earlier in the hour, ${quickOf(slowed.key)} of its requests were quick.`,
+      `Its median is ${medianText(slowed.counts)}.`,
+      `Earlier in the hour, ${quickOf(slowed.key)} of its requests were quick.`,
     ],
     'If that is no long poll, look at the number of workers, and at the code and the queries behind it.',
   )
