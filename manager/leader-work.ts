@@ -14,7 +14,7 @@ import type { FeatureParts, FeatureWork, LeaderService, ManagerFeature } from '.
 import { LoadCache } from './load/load-cache.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
-import { UnhealthyTasks } from './orchestrator/unhealthy-tasks.ts'
+import { UnhealthyTasks } from './health/unhealthy-tasks.ts'
 import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
 import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'

@@ -1,4 +1,4 @@
-/** An unhealthy task asks the leader before it stops (manager/orchestrator/unhealthy-tasks.ts). */
+/** An unhealthy task asks the leader before it stops (manager/health/unhealthy-tasks.ts). */
 import type { Clock } from '../../src/base/clock.ts'
 
 /** Without an answer the task stops: there is no leader, or one before 0.6.0. */

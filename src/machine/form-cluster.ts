@@ -1,6 +1,6 @@
 import type { Node } from '../api/engine/swarm-json.ts'
 import { messageOf } from '../base/errors.ts'
-import { readLoss } from '../features/node-loss/cli.ts'
+import type { ApiClient } from '../client/api-client.ts'
 import { isNodeReady, labelNode, nameOfNode, originOfNode, readMembership, repointCluster } from './cluster.ts'
 import { loginOf, urlOf, type MachineOrigin } from './known-machines.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
@@ -17,9 +17,9 @@ import type { Consent } from './survey-machines.ts'
 /** Limit for the existing members that take part in the port test. Does not apply with `--open-firewall`. */
 const TESTED_MEMBERS_MAX = 16
 
-const FORECAST_NODES_MAX = 10
-
 export interface FormOptions {
+  /** Called with a manager's API once all hosts have joined. */
+  readonly onFormed?: (api: ApiClient, cluster: string) => Promise<void>
   readonly openFirewall?: boolean
   readonly privateSubnet?: string | undefined
   /** The ports and address pools apply only when a new cluster is created. */
@@ -75,21 +75,7 @@ export async function formCluster(
   const allRoles = [...(existing?.nodes.map(({ Spec }) => Spec?.Role) ?? []), ...roles.values()]
   if (allRoles.filter(role => role === 'manager').length === 2)
     deps.report(name, 'join', 'with two managers, the loss of either stops all changes: add a third')
-  await reportLosses(manager, name, deps).catch((error: unknown) => {
-    deps.signal.throwIfAborted()
-    deps.report(name, 'if lost', `no forecast: ${messageOf(error)}`)
-  })
-}
-
-/** Says in brief what the loss of each node would cost. In a large cluster that would be too long. */
-async function reportLosses(manager: SshHost, cluster: string, { report }: FormDeps): Promise<void> {
-  const nodes = await manager.api().get('/nodes')
-  if (nodes.length > FORECAST_NODES_MAX) return
-  const losses = await Promise.all(nodes.map(async ({ ID = '' }) => readLoss(manager.api(), ID)))
-  for (const [at, node] of nodes.entries())
-    if (losses[at]?.Summary) report(nameOfNode(node), 'if lost', losses[at].Summary)
-  if (losses.some(loss => loss?.Summary)) report(cluster, 'if lost', 'for remedies: shoal node inspect --pretty NODE')
-  else if (!losses.includes(undefined)) report(cluster, 'if lost', 'the cluster outlasts the loss of any one node')
+  await options.onFormed?.(manager.api(), name)
 }
 
 function describeEncryption({ isEncrypted }: ClusterPorts, address: string): string {

@@ -55,6 +55,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     'manager/updates',
     ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/orchestrator', 'manager/start-order'],
   ],
+  ['manager/health', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator']],
   ['manager/troubles', ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/feature']],
   ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator', 'manager/troubles']],
   ['manager/*', ['src/base', 'src/api', 'manager/store', 'manager/feature']],

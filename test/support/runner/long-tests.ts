@@ -76,7 +76,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/image-updates', {
     covers: 'src/features/image-updates',
-    tests: 'image-updates:160 tag-lists:5 image-updates-follow:30',
+    tests: 'image-updates-follow:30 image-updates:160 tag-lists:5',
   }),
   row('long/ingress', {
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
@@ -110,7 +110,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'previews:130',
     related: 'upgrade/previews',
   }),
-  row('long/node-loss', { covers: 'src/features/node-loss', tests: 'power-cuts:240' }),
+  row('long/node-loss', { covers: 'src/features/node-loss', tests: 'single-server:15 power-cuts:240' }),
   row('long/removed-services', {
     covers: 'src/features/removed-services src/cli/commands/compose',
     tests: 'down:70',
@@ -155,8 +155,8 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       manager/stack`,
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
       changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
-      one-address:90 sidecars:90 service-groups:70 commit-variable:25 secret-variables:110 env-files:5 project-habits:55 written-files:105
-      other-changes:160
+      one-address:90 sidecars:90 service-groups:70 secret-variables:110 env-files:5 project-habits:55 written-files:105
+      other-changes:160 commit-variable:25
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-faults:330`,
     related: 'upgrade/compose-meaning upgrade/services-with-data upgrade/restarts upgrade/compose-projects',

@@ -1,4 +1,6 @@
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
+import type { ApiClient } from '../../../client/api-client.ts'
+import { reportLosses } from '../../../features/node-loss/cli.ts'
 import { UnfinishedError } from '../../../base/unfinished.ts'
 import { addMachines, type NewMachine } from '../../../machine/add-machines.ts'
 import { createMachines, describeBilled } from '../../../machine/create-machines.ts'
@@ -44,6 +46,8 @@ export const MACHINE_ADD = command({
         if (!flags.yes && !flags.check) await confirmRisks(context)
       },
       onBegin: () => (hasBegun = true),
+      onFormed: async (api: ApiClient, cluster: string) =>
+        reportLosses(api, (node, text) => deps.report(node ?? cluster, 'if lost', text)),
       clusterName: flags.cluster,
       isAlone: flags.alone,
       isCheck: flags.check,

@@ -1,4 +1,4 @@
-import { lossLines, readLoss } from '../../../features/node-loss/cli.ts'
+import { lossLines } from '../../../features/node-loss/cli.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { filtersOf } from '../../command/flag-lists.ts'
@@ -40,8 +40,8 @@ export const NODE_INSPECT = command({
     inspectPretty(context, words, flags, {
       get: async ref => readNode(context, ref),
       describe: async node => {
-        const loss = node.Status?.State === 'down' ? undefined : await readLoss(context.api(), node.ID ?? '')
-        return [describeNode(node), ...(loss === undefined ? [] : lossLines(loss))].join('\n')
+        const loss = node.Status?.State === 'down' ? [] : await lossLines(context.api(), node.ID ?? '')
+        return [describeNode(node), ...loss].join('\n')
       },
     }),
 })

@@ -89,7 +89,8 @@ function volumeCost({ name, copyAtMs, backupAtMs, failsOver }: VolumeLoss, nowMs
   const cost = { Kind: 'volume', Names: [name] } as const
   if (copyAtMs + backupAtMs === 0)
     return { ...cost, Text: `${has}: its data is lost if the disk is.`, Remedy: 'Back it up: "shoal backup enable".' }
-  const Text = `${has}: ${failsOver ? 'the copy takes over, and later writes are lost' : 'later writes are lost if the disk is'}.`
+  const loss = failsOver ? 'the copy takes over, and later writes are lost' : 'later writes are lost if the disk is'
+  const Text = `${has}: ${loss}.`
   return { ...cost, Text, Remedy: copyAtMs === 0 ? ADD_COPY : 'Copy it more often, with the label shoal.volume.every.' }
 }
 

@@ -8,8 +8,8 @@ import { isJobMode, isTaskHealthy, isUnplaced, occupiesSlot, serviceMode } from 
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { verdictOf } from '../store/verdict.ts'
-import { WRITES_PER_DECISION_MAX } from './service-plan.ts'
-import { groupSlots } from './slots.ts'
+import { WRITES_PER_DECISION_MAX } from '../orchestrator/service-plan.ts'
+import { groupSlots } from '../orchestrator/slots.ts'
 
 /** Spared tasks are rare, so looking again costs less than following every change of their service's tasks. */
 const RECHECK_MS = 1_000
@@ -50,7 +50,7 @@ function isConcerned({ status, isSpared }: Task): boolean {
   return status?.isUnhealthy === true || isSpared !== undefined
 }
 
-/** How many more replicas may be out of service. One that fits on no node does not count: waiting would not end that. */
+/** How many more replicas may be out of service. One that fits on no node does not count, since no wait ends that. */
 function stopsLeft(service: Service, tasks: readonly Task[]): number {
   const mode = serviceMode(service)
   if (isJobMode(mode)) return Infinity
