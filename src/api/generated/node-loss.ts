@@ -13,6 +13,7 @@ export interface ServiceLoss {
   readonly remaining: number
   readonly downMs?: number
   readonly obstacle: LossObstacle
+  readonly hasVolumes: boolean
 }
 
 /** The newest copy on another node, and the newest backup on another disk; 0: it has none. */

@@ -7974,6 +7974,10 @@ export const SCHEMA = {
         "obstacle": {
          "type": "LossObstacle",
          "id": 5
+        },
+        "hasVolumes": {
+         "type": "bool",
+         "id": 6
         }
        }
       },

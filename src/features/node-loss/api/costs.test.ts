@@ -53,6 +53,12 @@ test('each cost says how long or how old, and has a remedy', () => {
   assert.equal(Summary, '1 service down, 2 services interrupted, 1 volume at risk, 1 host name affected')
 })
 
+test('a service with data is not advised to run a second replica', () => {
+  const services = [true, false].map(hasVolumes => ({ replicas: 1, remaining: 1, downMs: 15_000, hasVolumes }))
+  const { Costs } = describeLoss(make('LossForecast', { ...THREE, services }), [], 0)
+  assert.match(Costs.map(({ Remedy }) => Remedy).join(), /^Shorten shoal.volume.failover.*,Run a second replica/)
+})
+
 test('the loss of the majority is a cost even without services', () => {
   const summaryOf = (managers: number, remainingManagers: number): string =>
     describeLoss(make('LossForecast', { managers, remainingManagers }), [], 0).Summary

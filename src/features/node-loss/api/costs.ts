@@ -9,6 +9,7 @@ import type { Domain } from './domains.ts'
 const ADD_MANAGERS = 'Run three managers: add hosts with "shoal machine add", or promote workers.'
 const ADD_COPY = 'Keep a copy on another node, with the label shoal.volume.copies=1.'
 const ADD_FAILOVER = 'Let a copy take over, with the labels shoal.volume.copies=1 and shoal.volume.failover=1m.'
+const SHORTEN_FAILOVER = 'Shorten shoal.volume.failover, or let the application replicate its data itself.'
 
 /** Why a service lacks replicas, and the remedy. */
 const OBSTACLES: Readonly<Record<LossObstacle, readonly [cause: string, remedy: string]>> = {
@@ -52,11 +53,12 @@ export function describeLoss(forecast: LossForecast, domains: readonly Domain[],
 
 type NamedCost = readonly [name: string, text: string, remedy: string]
 
-/** Names that share their text share a cost. */
+/** Names that share their text and remedy share a cost. */
 function grouped(Kind: LossCost['Kind'], costs: readonly NamedCost[]): readonly LossCost[] {
-  return [...groupBy(costs, ([, text]) => text)].map(([text, group]) => {
+  return [...groupBy(costs, ([, text, remedy]) => text + remedy).values()].map(group => {
+    const [, text = '', remedy = ''] = group[0] ?? []
     const Names = group.map(([name]) => name)
-    return { Kind, Names, Text: `${Names.join(', ')}: ${text}.`, Remedy: group[0]?.[2] ?? '' }
+    return { Kind, Names, Text: `${Names.join(', ')}: ${text}.`, Remedy: remedy }
   })
 }
 
@@ -74,12 +76,13 @@ function managerCosts({ managers, remainingManagers: remaining }: LossForecast):
   ]
 }
 
-function serviceCost({ name, replicas, remaining, downMs, obstacle }: ServiceLoss): NamedCost {
+function serviceCost({ name, replicas, remaining, downMs, obstacle, hasVolumes }: ServiceLoss): NamedCost {
   const [cause, remedy] = OBSTACLES[obstacle]
   const pause = downMs === undefined ? [] : [`down for about ${durationText(downMs)}, plus the time to start`]
   const state = remaining === 0 ? 'down' : `${remaining} of ${replicas} replicas`
   const rest = obstacle === 'none' ? [] : [`${state} until the node is back, since ${cause}`]
-  return [name, [...pause, ...rest].join('; then '), remedy]
+  // A second replica of a database would have other data.
+  return [name, [...pause, ...rest].join('; then '), obstacle === 'none' && hasVolumes ? SHORTEN_FAILOVER : remedy]
 }
 
 function volumeCost({ name, copyAtMs, backupAtMs, failsOver }: VolumeLoss, nowMs: number): LossCost {

@@ -55,7 +55,8 @@ function lossesWithLeader(tx: StoreTx, node: Node, { nodeId, nowMs, ...parts }: 
     const isWhole = loss.remaining >= (service.spec?.global === undefined ? loss.replicas : 1)
     if (isWhole && atMs === undefined) return []
     const obstacle = isWhole ? 'none' : obstacleOf(tx, service, node)
-    return { ...loss, obstacle, ...(atMs !== undefined && { downMs: atMs - nowMs }) }
+    const hasVolumes = tasks.some(({ volumes }) => volumes !== undefined)
+    return { ...loss, obstacle, hasVolumes, ...(atMs !== undefined && { downMs: atMs - nowMs }) }
   })
 }
 
@@ -68,7 +69,8 @@ function lossesWithoutLeader(view: StoreView, node: Node): readonly ServiceLoss[
     const remaining = tasks.filter(({ id, nodeId }) => nodeId !== node.id && !fenced.has(id)).length
     if (remaining >= (service.spec?.global === undefined ? tasks.length : 1)) return []
     const obstacle = tasks.some(({ nodeId }) => nodeId === node.id) ? 'majority' : 'lease'
-    return { name: nameOf(service), replicas: tasks.length, remaining, obstacle }
+    const hasVolumes = tasks.some(({ volumes }) => volumes !== undefined)
+    return { name: nameOf(service), replicas: tasks.length, remaining, obstacle, hasVolumes }
   })
 }
 

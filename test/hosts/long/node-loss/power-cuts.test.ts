@@ -41,7 +41,7 @@ test('the forecast names the services that stop, and those that come back', asyn
     project.host = others[0] ?? 1
     await eventually('all is well', WAIT_MS, async () => {
       assert.deepEqual(await runningOn(HOSTS), NAMES)
-      assert.match(await project.run('status'), /No troubles/)
+      assert.equal((await project.run('node ls')).match(/Ready/g)?.length, 3)
       const costs = (await Promise.all(HOSTS.map(forecastOf))).flatMap(({ Costs }) => Costs)
       return costs.some(({ Text }) => Text.includes('the copy takes over')) || undefined
     })
