@@ -221,6 +221,7 @@ test('the load of earlier days outlives a killed daemon, for its node, its servi
   )
   await visitor.go('node/h2')
   await visitor.sees(/Free to reserve/)
+  await visitor.sees(/If this node is lost\s+(Cost|No service would stop)/i)
   await eventually('its history', WAIT_MS, async () => {
     for (const range of ['1h', '14d']) await visitor.press(range)
     return visitor.page
