@@ -5,11 +5,11 @@
  */
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isJobMode, isTaskHealthy, isUnplaced, occupiesSlot, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { WRITES_PER_DECISION_MAX } from '../orchestrator/service-plan.ts'
+import { groupSlots } from '../orchestrator/slots.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { verdictOf } from '../store/verdict.ts'
-import { WRITES_PER_DECISION_MAX } from '../orchestrator/service-plan.ts'
-import { groupSlots } from '../orchestrator/slots.ts'
 
 /** Spared tasks are rare, so looking again costs less than following every change of their service's tasks. */
 const RECHECK_MS = 1_000

@@ -32,7 +32,7 @@ export async function reportLosses(
     const summaries = await Promise.all(nodes.map(async ({ ID = '' }) => (await readLoss(api, ID))?.Summary))
     for (const [at, summary] of summaries.entries()) if (summary) report(nodes[at]?.Description?.Hostname, summary)
     if (summaries.some(Boolean)) report(undefined, 'for remedies, run "shoal node inspect --pretty NODE"')
-    else if (!summaries.includes(undefined)) report(undefined, 'the loss of any one node would stop nothing')
+    else if (!summaries.includes(undefined)) report(undefined, 'the loss of any one node would stop no service')
   } catch (error) {
     report(undefined, `no forecast: ${messageOf(error)}`)
   }

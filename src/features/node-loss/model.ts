@@ -13,7 +13,7 @@ export interface LossCost {
   readonly Remedy: string
 }
 
-export const NO_COSTS = 'No service would stop, and no data would be lost.'
+export const NO_COSTS = 'No service would stop, and none has a sticky volume here.'
 
 declare module '../../api/engine/answers.ts' {
   interface Answers {
