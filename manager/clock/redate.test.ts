@@ -4,8 +4,9 @@ import { SCHEMA } from '../../src/api/generated/schema.ts'
 import { TIME_FIELD } from './redate.ts'
 
 /** Fields that hold a length of time, without their `Ms`. */
-const DURATIONS = `age ahead clientTimeout connectTimeout drainTimeout duration gather headerTimeout interval jump
-  keepAlive leaderless lease lifetime longestCertExpiry pause period renewBefore shutdownDelay stale tellAfter took`
+const DURATIONS = `age ahead clientTimeout connectTimeout down drainTimeout duration gather headerTimeout interval
+  jump keepAlive leaderless lease lifetime longestCertExpiry pause period renewBefore shutdownDelay stale
+  tellAfter took`
 /** Times that must stay: a node's marks or a certificate have them too, or their own part sees to a wrong clock. */
 const OTHER_TIMES = 'checkpoint lastRun later nextRun notAfter now'
 
