@@ -42,7 +42,17 @@ test('nothing is removed while the clock may be ahead', () => {
 })
 
 test("a snapshot in the future takes no other one's place, and goes once another is a week newer", () => {
-  assert.deepEqual(planOn(clockAt(1), 1), { rules: ['--keep-last=2', '--keep-within=7d'], misdated: [] })
+  assert.deepEqual(planOn(clockAt(1), 1), { rules: ['--keep-last=2', '--keep-within=7d'], misdated: [], backdated: [] })
   assert.deepEqual(planOn(clockAt(8), 1, 8)?.misdated, ['misdated'])
   assert.deepEqual(planOn(clockAt(8, -112), 1, 8)?.misdated, [])
+})
+
+test('a snapshot from a clock that was behind is kept until another is a week newer than the time expected', () => {
+  const backdated = { id: 'backdated', time: timeOf(-30), tags: clockTags(clockAt(-30, -30)) }
+  const keptOn = (day: number): readonly string[] | undefined => {
+    const snapshots = withPlausibleTimes([backdated, { id: 'new', time: timeOf(day) }], Date.parse(timeOf(day)))
+    assert.equal(snapshots[0]?.time, timeOf(-30))
+    return planRetention(RULES, snapshots, clockAt(day))?.backdated
+  }
+  assert.deepEqual([keptOn(1), keptOn(8)], [['backdated'], []])
 })

@@ -1,8 +1,9 @@
 /**
- * Snapshots from a host whose clock was ahead. Once the clock is right, such a snapshot would pass for the newest for
- * months: restores would choose it, and `--keep last=1` would keep it in place of each new one.
+ * Snapshots from a host whose clock was wrong. One that is dated ahead would pass for the newest for months: restores
+ * would choose it, and `--keep last=1` would keep it in place of each new one.
+ * One that is dated back would expire as soon as the clock is right.
  */
-import { expiryNowMs, jumpOf, type Clock } from '../../base/clock.ts'
+import { jumpOf, type Clock } from '../../base/clock.ts'
 import type { ResticSnapshot } from './list-snapshots.ts'
 
 /** Tag of a snapshot that was made after an unconfirmed jump of the clock. Its value is the time without that jump. */
@@ -13,7 +14,8 @@ const SKEW_MS = 3_600_000
 const KEPT_MS = 7 * 24 * 3_600_000
 
 export function clockTags(clock: Clock): readonly string[] {
-  return jumpOf(clock) > 0 ? [`${NOT_BEFORE_TAG}${new Date(expiryNowMs(clock)).toISOString()}`] : []
+  const jumpMs = jumpOf(clock)
+  return jumpMs === 0 ? [] : [`${NOT_BEFORE_TAG}${new Date(clock.nowMs() - jumpMs).toISOString()}`]
 }
 
 /**
@@ -48,6 +50,8 @@ export interface Retention {
   readonly rules: readonly string[]
   /** Snapshots to forget besides, which restic would keep for their date. */
   readonly misdated: readonly string[]
+  /** Snapshots to keep, which restic may forget for their date. */
+  readonly backdated: readonly string[]
 }
 
 /**
@@ -65,8 +69,14 @@ export function planRetention(
   const newestMs = Date.parse(snapshots.findLast(({ isMisdated }) => !isMisdated)?.time ?? '')
   const isSuperseded = ({ time }: ResticSnapshot): boolean =>
     jumpOf(clock) === 0 && Date.parse(time) + KEPT_MS < newestMs
+  // The jump back may also have been a correction, so the tag only keeps such a snapshot, and does not date it.
+  const isBackdated = (snapshot: ResticSnapshot): boolean => {
+    const expectedMs = Date.parse(notBeforeOf(snapshot) ?? '')
+    return expectedMs > Date.parse(snapshot.time) && expectedMs + KEPT_MS >= newestMs
+  }
   return {
     rules: rules.map(rule => rule.replace(/=(\d+)$/, (_, count: string) => `=${Number(count) + misdated.length}`)),
     misdated: misdated.filter(isSuperseded).map(({ id }) => id),
+    backdated: snapshots.filter(isBackdated).map(({ id }) => id),
   }
 }

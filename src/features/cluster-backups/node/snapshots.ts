@@ -78,8 +78,9 @@ export async function findExpired(
   // Complete backups are counted among themselves, so that no incomplete one displaces them.
   const [complete, all] = await Promise.all([dryRun(COMPLETE_TAG), dryRun()])
   const incomplete = all.removed.filter(({ tags }) => !tags?.includes(COMPLETE_TAG))
+  const expired = [...complete.removed, ...incomplete].map(({ id }) => id).filter(id => !plan.backdated.includes(id))
   return {
-    ids: [...new Set([...[...complete.removed, ...incomplete].map(({ id }) => id), ...plan.misdated])],
+    ids: [...new Set([...expired, ...plan.misdated])],
     warnings: [...new Set([...list.warnings, ...complete.warnings, ...all.warnings])],
   }
 }

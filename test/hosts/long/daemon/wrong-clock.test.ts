@@ -22,6 +22,8 @@ async function singleServer(): Promise<void> {
   using clocks = new LabClocks(lab)
   const project = new LabProject(lab, 'app')
   const assertKept = await deployWithData(lab, project, [1])
+  const backupIds = async (): Promise<readonly string[]> =>
+    (await project.run("volume backups --format '{{.ID}}' app_data1")).split('\n')
 
   for (const days of WRONG_DAYS) {
     await clocks.boot(1, days)
@@ -29,11 +31,17 @@ async function singleServer(): Promise<void> {
     await awaitClockTrouble(lab, 1, `has jumped ${days > 0 ? 'ahead' : 'back'}: by ${Math.abs(days)} days`)
     await save(lab, project, 1, `off by ${days}`)
     await assertKept()
+    const saved = await backupIds()
 
     await clocks.boot(1, 0)
     await assertWorks(lab, project, [1], `right after ${days}`)
     await save(lab, project, 1, `right after ${days}`)
     await assertKept()
+    const left = await backupIds()
+    assert.deepEqual(
+      saved.filter(id => !left.includes(id)),
+      [],
+    )
     await awaitCalm(lab, 1)
   }
   await project.run('volume restore --yes app_data1')

@@ -114,12 +114,14 @@ async function forgetUnlessLocked(restic: Restic, ids: readonly string[], signal
 
 async function applyRetention(
   restic: Restic,
-  { labels, keep, kept = [] }: SaveBackupRequest,
+  { labels, keep, kept: needed = [] }: SaveBackupRequest,
   snapshots: readonly ResticSnapshot[],
   signal: AbortSignal,
 ): Promise<void> {
-  const { rules = [], misdated = [] } = planRetention(keepOptions(keep) ?? [], snapshots, restic.host.clock) ?? {}
-  if (rules.length === 0) return
+  const plan = planRetention(keepOptions(keep) ?? [], snapshots, restic.host.clock)
+  if (plan === undefined || plan.rules.length === 0) return
+  const { rules, misdated } = plan
+  const kept = [...needed, ...plan.backdated]
   const series = `series=${labels.series}`
   const policy = ['--tag', `${series},${COMPLETE_TAG}`, '--group-by', '', ...rules]
   const forget = (args: readonly string[]): Promise<unknown> =>
