@@ -63,7 +63,7 @@ function lossesWithLeader(tx: StoreTx, node: Node, { nodeId, nowMs, ...parts }: 
 /** Nothing is replaced, and each node stops the tasks whose volumes could otherwise fail over. */
 function lossesWithoutLeader(view: StoreView, node: Node): readonly ServiceLoss[] {
   const leased = view.list('volume').filter(({ leaseMs }) => leaseMs !== undefined)
-  const fenced = new Set(liveTasksOf(view, leased).map(({ id }) => id))
+  const fenced = new Set(leased.flatMap(volume => liveTasksOf(view, [volume])).map(({ id }) => id))
   return servicesOn(view, [node.id, ...leased.map(({ nodeId }) => nodeId)]).flatMap((service): ServiceLoss | [] => {
     const tasks = servingTasks(view, service.id)
     const remaining = tasks.filter(({ id, nodeId }) => nodeId !== node.id && !fenced.has(id)).length
