@@ -33,7 +33,7 @@ export interface LossForecast {
   readonly nodeId: string
   readonly hostname: string
   readonly managers: number
-  /** those that are ready, without the node */
+  /** those that are not down, without the node */
   readonly remainingManagers: number
   readonly services: readonly ServiceLoss[]
   readonly volumes: readonly VolumeLoss[]

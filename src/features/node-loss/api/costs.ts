@@ -32,7 +32,7 @@ const DOMAINS: Readonly<Record<Domain['names'], readonly [text: string, remedy: 
     "Use a load balancer or DNS with health checks, or remove this node's record when it fails.",
   ],
   unknown: [
-    'DNS names none of the addresses of the nodes, so Shoal cannot tell where visitors go',
+    'Shoal has found no address of a node in DNS, and cannot tell where visitors go',
     'Check that DNS or your load balancer has another node too.',
   ],
 }

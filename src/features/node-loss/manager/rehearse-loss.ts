@@ -12,7 +12,7 @@ import type { VolumeInventories } from '../../../../manager/store/volume-invento
 import type { Node, Task } from '../../../api/generated/objects.ts'
 import { isAtLeast, isTaskDesired, isTaskServing, isTerminal, stateOf } from '../../../api/swarm/task-state.ts'
 
-/** A failover with dependants takes about twenty. The limit keeps a request from blocking the leader. */
+/** The limit keeps a request from blocking the leader. A replica that does not serve by then counts as missing. */
 const ROUNDS_MAX = 60
 
 export interface Rehearsal {
@@ -51,8 +51,9 @@ export function servingTasks(view: StoreView, serviceId: string): readonly Task[
   return view.tasksOfService(serviceId).filter(task => isTaskDesired(task) && isTaskServing(task) && isUp(view, task))
 }
 
+/** After an election, nodes are `unknown` for some seconds, while their tasks serve. */
 function isUp(view: StoreView, { nodeId }: Task): boolean {
-  return view.get('node', nodeId)?.status?.state === 'ready'
+  return (view.get('node', nodeId)?.status?.state ?? 'down') !== 'down'
 }
 
 function decide(tx: StoreTx, reconciler: Reconciler, key: string, nowMs: number): ReturnType<Reconciler['decide']> {
