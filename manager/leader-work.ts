@@ -14,6 +14,7 @@ import type { FeatureParts, FeatureWork, LeaderService, ManagerFeature } from '.
 import { LoadCache } from './load/load-cache.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
+import { UnhealthyTasks } from './health/unhealthy-tasks.ts'
 import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
 import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
@@ -57,6 +58,7 @@ export class LeaderWork implements AsyncDisposable {
   readonly taskAccessBroker: TaskAccessBroker
   /** The volumes that nodes have reported, which decide about placements. */
   readonly inventories: VolumeInventories
+  readonly failovers: Reconciler | undefined
   readonly #store: ObjectStore
   readonly #ofFeatures: ReadonlyMap<ManagerFeature, FeatureWork | undefined>
   /** All but the dispatcher, in the order of their start. */
@@ -69,6 +71,7 @@ export class LeaderWork implements AsyncDisposable {
     components.troubleMonitor?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
     this.inventories = works.find(work => work?.inventories)?.inventories ?? NO_INVENTORIES
+    this.failovers = works.find(work => work?.failovers)?.failovers
     const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
     const rootRotation = new RootRotation({
       store,
@@ -133,6 +136,7 @@ function coreReconcilers({ random, store }: LeaderComponents): readonly Reconcil
     new Allocator(),
     new TaskReaper(),
     new ConstraintEnforcer(),
+    new UnhealthyTasks(),
     new TaskOrphaner(),
     new PublicationReconciler(),
     new ScheduleReconciler(),

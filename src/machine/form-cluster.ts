@@ -1,5 +1,6 @@
 import type { Node } from '../api/engine/swarm-json.ts'
 import { messageOf } from '../base/errors.ts'
+import type { ApiClient } from '../client/api-client.ts'
 import { isNodeReady, labelNode, nameOfNode, originOfNode, readMembership, repointCluster } from './cluster.ts'
 import { loginOf, urlOf, type MachineOrigin } from './known-machines.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
@@ -17,6 +18,8 @@ import type { Consent } from './survey-machines.ts'
 const TESTED_MEMBERS_MAX = 16
 
 export interface FormOptions {
+  /** Called with a manager's API once all hosts have joined. */
+  readonly onFormed?: (api: ApiClient, cluster: string) => Promise<void>
   readonly openFirewall?: boolean
   readonly privateSubnet?: string | undefined
   /** The ports and address pools apply only when a new cluster is created. */
@@ -72,6 +75,7 @@ export async function formCluster(
   const allRoles = [...(existing?.nodes.map(({ Spec }) => Spec?.Role) ?? []), ...roles.values()]
   if (allRoles.filter(role => role === 'manager').length === 2)
     deps.report(name, 'join', 'with two managers, the loss of either stops all changes: add a third')
+  await options.onFormed?.(manager.api(), name)
 }
 
 function describeEncryption({ isEncrypted }: ClusterPorts, address: string): string {

@@ -76,7 +76,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   }),
   row('long/image-updates', {
     covers: 'src/features/image-updates',
-    tests: 'image-updates:160 tag-lists:5 image-updates-follow:30',
+    tests: 'image-updates-follow:30 image-updates:160 tag-lists:5',
   }),
   row('long/ingress', {
     covers: 'src/features/ingress agent/haproxy src/api/swarm/http src/platform/acme src/base/go-regexp agent/monitor',
@@ -110,6 +110,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: 'previews:130',
     related: 'upgrade/previews',
   }),
+  row('long/node-loss', { covers: 'src/features/node-loss', tests: 'single-server:15 power-cuts:240' }),
   row('long/removed-services', {
     covers: 'src/features/removed-services src/cli/commands/compose',
     tests: 'down:70',
@@ -155,7 +156,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `bound-folders:70 up-servers:240 compose-habits:145 compose-help:5 up:250 stacks:20 apps:40
       changed-secrets:70 published-images:90 scripted-databases:25 interfaces:45 privileges:35 writable-folders:160
       one-address:90 sidecars:90 service-groups:70 secret-variables:110 env-files:5 project-habits:55 written-files:105
-      other-changes:160
+      other-changes:160 commit-variable:25
       compose-files:10 compose-commands:130 project-files:50 running-files:15 sops-format:10 sops:30 stack-failures:20
       stack-keys:20 stack-files:30 up-faults:330`,
     related: 'upgrade/compose-meaning upgrade/services-with-data upgrade/restarts upgrade/compose-projects',
@@ -230,7 +231,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/services', {
     covers: 'manager manager/troubles agent/* agent/exec src/cli/service src/daemon/troubles src/daemon/metrics',
     tests: `early-pulls:65 successors:60 placement:45 start-order:30 automation:40 safer-updates:170 guarantees:180
-      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:290`,
+      chaos:200 gpus:50 troubles:320 bad-versions:400 starts:290 slow-database:60`,
     related: 'long/compatibility/differential-services long/compatibility/differential-cluster',
   }),
   row('long/simulation', {
@@ -242,7 +243,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
     tests: `either-leader:60 one-host:60 mixed-cluster:120 rolling:360 team-access:25 log-search:30 pushed-images:30
       build-cache:40 ingress-log:40 volumes:40 compose-meaning:45 shared-layers:50 previews:55 cluster-data:60
       networks:60 http-ingress:65 working-cluster:270 volume-history:185 host-resources:60 rollouts:170
-      running-update:120 restarts:100 cluster-backups:70 interfaces:90
+      running-update:120 restarts:100 cluster-backups:70 interfaces:90 disks:70
       compose-projects:180 services-with-data:60 busy-hosts:600`,
   }),
   row('machines', {
@@ -251,7 +252,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       first-deployment:150 machine-commands:310 cluster:600 adopt:90 from-windows:120
       system-services:150 local-driver:300 shared-storage:300 crowded:500 machine-patch:520 release:800
       manual:300 memory-reserve:260 security-modules:400 reachability:540 arm64:600
-      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:700 cgroups:360
+      providers:150 nat:150 server-in-use:200 hardened-quickstart:700 second-disk:900 cgroups:360
       diagnosis:1200`,
   }),
 ]

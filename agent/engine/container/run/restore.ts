@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../../../src/base/logger.ts'
@@ -30,7 +31,7 @@ export interface RestoreOptions extends StartWithDaemonOptions {
   readonly stopsRunning: boolean
 }
 
-const LOST = { code: 255, oomKilled: false, atMs: 0, lost: true, unwatched: true }
+const LOST = { code: 255, oomKilled: false, atMs: 0, lost: true }
 
 /**
  * Restores containers at the daemon's start, after an orderly stop or a crash. Takes over running containers, records
@@ -111,10 +112,11 @@ async function settle(
       await matchKernel(kernel, container, lifecycle.runner)
       return lifecycle.adopt(container, adopted.launched)
     }
+    if (adopted.kind === 'exited') return lifecycle.exited(container, adopted.exit)
+    // The container's folder in the exec root outlasts a killed monitor, but no boot.
+    const hasBooted = !existsSync(launcher.directory(container.id))
     // After a reboot, starts do not count as restarts; the restart policies are applied below, as in dockerd.
-    return adopted.kind === 'exited'
-      ? lifecycle.exited(container, adopted.exit)
-      : lifecycle.exited(container, LOST, { isLeft: true })
+    return lifecycle.exited(container, { ...LOST, hasBooted }, { isLeft: true })
   }
   // A crash interrupted the start between the launch and the record. It was never acknowledged.
   if (adopted.kind === 'running') {
