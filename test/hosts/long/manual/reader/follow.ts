@@ -84,7 +84,9 @@ export async function follow(page: string, terminal: Terminal, directions: Direc
 function save(folder: string, { kind, name, text }: FileStep): void {
   const path = join(folder, name)
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, kind === 'file' ? text : withAddition(readFileSync(path, 'utf8'), text))
+  if (kind === 'file') writeFileSync(path, text)
+  else if (/\.ya?ml$/.test(name)) writeFileSync(path, withAddition(readFileSync(path, 'utf8'), text))
+  else writeFileSync(path, `${readFileSync(path, 'utf8')}\n${text}`)
 }
 
 async function type(

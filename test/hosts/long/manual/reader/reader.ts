@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { KnownMachines } from '../../../../../src/machine/known-machines.ts'
@@ -9,6 +9,7 @@ import { CURRENT_DOCKER, unpackCurrentDocker } from '../../../../support/current
 import { DebianRegistry } from '../../../../support/debian-registry.ts'
 import { dispose } from '../../../../support/dispose.ts'
 import { Lab, type Output, run } from '../../../../support/lab.ts'
+import { startBuild } from '../../../upgrade/released-build.ts'
 import { type Directions, follow, readPage, type Terminal } from './follow.ts'
 import { importImages } from './images.ts'
 
@@ -32,6 +33,10 @@ export interface Setting {
   readonly managers?: number
   /** Of each daemon. */
   readonly flags?: readonly string[]
+  /** The folder of the Shoal that the hosts and the reader have. Default: this checkout. */
+  readonly build?: string
+  /** Gives the hosts the images that the page names. Default: Python and PostgreSQL, if it names them. */
+  readonly importImages?: (lab: Lab, hosts: readonly number[]) => Promise<unknown>
   /** Runs before the daemon of a host starts. */
   readonly prepareHost?: (lab: Lab, host: number) => Promise<unknown>
 }
@@ -59,10 +64,12 @@ export class Reader implements Terminal, AsyncDisposable {
   readonly environment: Record<string, string>
   readonly #flags: readonly string[]
   readonly #owned: (AsyncDisposable | Disposable)[] = []
+  #build: string
   #registry: DebianRegistry | undefined
 
-  private constructor(lab: Lab, flags: readonly string[]) {
+  private constructor(lab: Lab, { flags = [], build = resolve('.') }: Setting) {
     this.lab = lab
+    this.#build = build
     this.#flags = ['--insecure-registry', REGISTRY, ...flags]
     this.home = join(lab.folder, 'home')
     this.folder = join(this.home, 'shop')
@@ -80,7 +87,7 @@ export class Reader implements Terminal, AsyncDisposable {
 
   static async start(name: string, page: string, setting: Setting): Promise<Reader> {
     const lab = await Lab.up(`guide${name.replaceAll('-', '')}`, 0, { idleHosts: OUTSIDE, images: false })
-    const reader = new Reader(lab, setting.flags ?? [])
+    const reader = new Reader(lab, setting)
     try {
       await reader.#furnishHome(page)
       if (page.includes('--acme-directory letsencrypt')) await reader.#startAuthority()
@@ -141,7 +148,14 @@ export class Reader implements Terminal, AsyncDisposable {
   async boot(host: number): Promise<void> {
     const name = HOST_NAMES[host - 1] ?? ''
     await this.ok(`hostname ${name} && mount --bind ~/hosts /etc/hosts`, name)
-    await this.lab.start(host, ...this.#flags)
+    await startBuild(this.lab, this.#build, host, ...this.#flags)
+  }
+
+  /** Gives the reader another Shoal. The hosts get it at their next `boot`. */
+  install(build: string): void {
+    this.#build = build
+    rmSync(join(this.home, 'bin/shoal'), { force: true })
+    symlinkSync(join(build, 'deploy/bin/shoal'), join(this.home, 'bin/shoal'))
   }
 
   /** Saves the context of a manager's cluster, as `shoal machine` does. */
@@ -163,7 +177,7 @@ export class Reader implements Terminal, AsyncDisposable {
   async #furnishHome(page: string): Promise<void> {
     await unpackCurrentDocker()
     for (const folder of [this.folder, join(this.home, 'bin')]) mkdirSync(folder, { recursive: true })
-    symlinkSync(resolve('deploy/bin/shoal'), join(this.home, 'bin/shoal'))
+    this.install(this.#build)
     symlinkSync(CURRENT_DOCKER.docker, join(this.home, 'bin/docker'))
     installPlugins(join(this.home, '.docker'))
     const domains = new Set([REGISTRY, ...(page.match(/([\w-]+\.)*example\.com/g) ?? [])])
@@ -184,13 +198,15 @@ export class Reader implements Terminal, AsyncDisposable {
     this.environment['CURL_CA_BUNDLE'] = authority.rootPath
   }
 
-  async #startCluster(page: string, { hosts: count = 1, managers = 1, prepareHost }: Setting): Promise<void> {
+  async #startCluster(page: string, setting: Setting): Promise<void> {
+    const { hosts: count = 1, managers = 1, prepareHost } = setting
     const { lab } = this
     const hosts = Array.from({ length: count }, (_, at) => at + 1)
     for (const host of hosts) await prepareHost?.(lab, host)
     await Promise.all(hosts.map(async host => this.boot(host)))
     await lab.importBusybox(hosts)
-    if (Object.values(IMAGES).some(image => page.includes(image))) await importImages(lab, hosts, IMAGES)
+    if (setting.importImages !== undefined) await setting.importImages(lab, hosts)
+    else if (Object.values(IMAGES).some(image => page.includes(image))) await importImages(lab, hosts, IMAGES)
     if (managers === 0) return
     await lab.form(count, managers)
     await this.saveContext('swarm', 1)

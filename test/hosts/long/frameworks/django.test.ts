@@ -1,0 +1,4 @@
+import { DJANGO } from './django/django.ts'
+import { testFramework } from './trial/trial.ts'
+
+testFramework(DJANGO)

@@ -1,0 +1,4 @@
+<?php
+namespace App\Models;
+
+class Note extends \Illuminate\Database\Eloquent\Model {}

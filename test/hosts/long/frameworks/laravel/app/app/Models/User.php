@@ -1,0 +1,4 @@
+<?php
+namespace App\Models;
+
+class User extends \Illuminate\Foundation\Auth\User {}

@@ -1,0 +1,3 @@
+export default function Chart() {
+  return <p>Chart of version 1</p>
+}

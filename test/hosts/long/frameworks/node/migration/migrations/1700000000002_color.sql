@@ -1,0 +1,1 @@
+alter table notes add color text;

@@ -1,0 +1,1 @@
+if (location.pathname === '/notes') import('notes')

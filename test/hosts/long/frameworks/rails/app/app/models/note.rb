@@ -1,0 +1,3 @@
+class Note < ApplicationRecord
+  has_one_attached :file
+end

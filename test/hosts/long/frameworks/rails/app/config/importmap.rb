@@ -1,0 +1,3 @@
+pin "application"
+pin "chart", preload: false
+pin "notes"

@@ -1,0 +1,6 @@
+Rails.application.routes.draw do
+  get "up" => "rails/health#show"
+  get "login" => "sessions#new"
+  post "login" => "sessions#create"
+  resources :notes, only: %i[index create]
+end

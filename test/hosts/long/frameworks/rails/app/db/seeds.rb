@@ -1,0 +1,1 @@
+User.create!(name: "ada", password: "sesame")

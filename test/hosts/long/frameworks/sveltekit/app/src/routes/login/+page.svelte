@@ -1,0 +1,5 @@
+<form method="POST">
+  <input name="username" />
+  <input name="password" type="password" />
+  <button>Log in</button>
+</form>

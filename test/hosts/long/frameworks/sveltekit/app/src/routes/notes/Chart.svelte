@@ -1,0 +1,1 @@
+<p>Chart of version 1</p>
