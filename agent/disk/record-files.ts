@@ -14,6 +14,7 @@ const APPENDED = '.changes'
 export class RecordFiles<T> {
   readonly #folder: string
   readonly #durable: boolean
+  readonly #isReadOnly: boolean
   readonly #logger: Logger
   readonly #isSound: (name: string, record: T) => boolean
 
@@ -22,6 +23,8 @@ export class RecordFiles<T> {
     folder: string,
     options: {
       readonly durable: boolean
+      /** Another process writes the records, so its temporary files must stay. */
+      readonly isReadOnly?: boolean
       readonly logger: Logger
       readonly isSound: (name: string, record: T) => boolean
     },
@@ -30,7 +33,8 @@ export class RecordFiles<T> {
     this.#durable = options.durable
     this.#logger = options.logger
     this.#isSound = options.isSound
-    mkdirSync(folder, { recursive: true, mode: 0o700 })
+    this.#isReadOnly = options.isReadOnly === true
+    if (!this.#isReadOnly) mkdirSync(folder, { recursive: true, mode: 0o700 })
   }
 
   /**
@@ -43,7 +47,7 @@ export class RecordFiles<T> {
       const isAppended = file.endsWith(APPENDED) && existsSync(path.replace(/\.changes$/, '.json'))
       if (isAppended) continue
       if (!file.endsWith('.json')) {
-        rmSync(path, { force: true })
+        if (!this.#isReadOnly) rmSync(path, { force: true })
         continue
       }
       try {

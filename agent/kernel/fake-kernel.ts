@@ -249,6 +249,10 @@ export class FakeProcesses implements KernelProcesses {
   connectDatagram(): undefined {
     return undefined
   }
+  takeDescriptors(): undefined {
+    return undefined
+  }
+
   sendDescriptor(): boolean {
     return false
   }

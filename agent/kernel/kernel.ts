@@ -211,6 +211,8 @@ export interface KernelProcesses {
    * still on their way, or the peer takes none now.
    */
   sendDescriptor(connection: Duplex, bytes: Uint8Array, fd: number): boolean
+  /** Copies descriptors of another process, which the caller then owns. All or none; Linux before 5.6 gives none. */
+  takeDescriptors(pid: number, fds: readonly number[]): readonly number[] | undefined
   /** Connects to a Unix datagram socket, which Node does not support; undefined if there is no listener. */
   connectDatagram(path: string): DatagramSender | undefined
   /**

@@ -1,2 +1,2 @@
 /** Protocol version of agent/monitor. Keep it equal to PROTOCOL in monitor.h (D-287). */
-export const MONITOR_PROTOCOL = 13
+export const MONITOR_PROTOCOL = 14

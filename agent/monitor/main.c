@@ -528,6 +528,7 @@ int main(int argc, char **argv) {
     if (argc == 2 && strcmp(argv[1], "--version") == 0) return printf("shoal-monitor %d\n", PROTOCOL) < 0;
     if (argc >= 2 && strcmp(argv[1], "--namespaces") == 0) return namespaces_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--listen") == 0) return listen_main(argc, argv);
+    if (argc >= 2 && strcmp(argv[1], "--hold") == 0) return hold_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--mount") == 0) return mount_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--pack") == 0) return pack_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--pack-body") == 0) return pack_body_main(argc, argv);

@@ -24,7 +24,7 @@ enum frame {
 enum want { W_STDOUT = 1, W_STDERR = 2, W_STDIN = 4, W_FOLLOW = 8 };
 
 /* Protocol version: increase it with every new option or frame, together with agent/kernel/monitor-protocol.ts. */
-#define PROTOCOL 13
+#define PROTOCOL 14
 
 #define HEADER_SIZE 8
 #define READ_SIZE 32768             /* one read of container output, so also the longest log record and output frame */
@@ -136,6 +136,9 @@ int init_main(int argc, char **argv);
 
 /* namespaces.c: the same binary as a holder of namespaces */
 int namespaces_main(int argc, char **argv);
+
+/* hold.c: the same binary as a holder of the resolvers' sockets */
+int hold_main(int argc, char **argv);
 
 /* mount.c: the same binary for calls that wait for a file server */
 int mount_main(int argc, char **argv);

@@ -13,6 +13,7 @@ import { ContainerResolvers } from './dns/container-resolvers.ts'
 import type { LocalNames } from './dns/dns-answer.ts'
 import type { DnsServer } from './dns/dns-server.ts'
 import type { HostResolver } from './dns/host-resolver.ts'
+import type { SocketHolder } from './dns/socket-holder.ts'
 import { checkEndpoint } from './endpoint-checks.ts'
 import type { KnownNetworks } from './known-networks.ts'
 import { withLinkNames } from './link-names.ts'
@@ -37,6 +38,7 @@ export interface AttachmentParts {
   readonly publisher: PortPublisher
   readonly firewall: HostFirewall
   readonly dns: DnsServer
+  readonly holder?: SocketHolder | undefined
   readonly logger: Logger
   readonly netnsFolder: string
   /** Reads the host's resolv.conf on each call: it may change. */
@@ -322,6 +324,7 @@ export class ContainerAttachments implements AsyncDisposable {
         await this.detach(record.container.id)
       }
     }
+    this.#resolvers.endTakeover()
     for (const network of this.#parts.overlays.all()) this.#adjust(network)
     await this.#updateLinks()
     await this.departed()

@@ -16,6 +16,7 @@ import type { OwnKeys } from './encryption/own-keys.ts'
 import { HostFirewall } from './bridge/host-firewall.ts'
 import { HostForwarding, type ForwardingRecord } from './bridge/host-forwarding.ts'
 import { readHostResolver, readIfThere, type ResolverOverrides } from './dns/host-resolver.ts'
+import type { SocketHolder } from './dns/socket-holder.ts'
 import { IngressGateway } from './overlay/ingress-gateway.ts'
 import { DEFAULT_ADDRESS_POOLS, type AddressPoolOption } from './addresses/ipam.ts'
 import { KnownNetworks } from './known-networks.ts'
@@ -61,6 +62,8 @@ export interface LocalNetworksOptions extends ResolverOverrides {
   readonly hasProxy?: boolean
   /** Allocates addresses on attachable overlays for plain containers. Absent: such containers are refused. */
   readonly overlayAttachments?: OverlayAttachments
+  /** Absent: name lookups fail once this process has ended. */
+  readonly holder?: SocketHolder
 }
 
 /**
@@ -182,6 +185,7 @@ export async function createLocalNetworks(options: LocalNetworksOptions): Promis
     logger,
     netnsFolder,
     dns: new DnsServer({ kernel, clock, random, logger }),
+    holder: options.holder,
     hostResolver: () => readHostResolver(options),
     hostGateways: options.hostGateways ?? [],
     hostHosts: () => readIfThere('/etc/hosts'),

@@ -15,6 +15,7 @@ const root = resolve(import.meta.dirname, '../..')
 const PROGRAMS = [
   'src/daemon/main.ts',
   'src/daemon/manager/manager-main.ts',
+  'src/daemon/resolver/resolver-main.ts',
   'src/daemon/recovery/show-log-ends-main.ts',
   'src/platform/storage/log-thread.ts',
 ]

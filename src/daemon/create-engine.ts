@@ -12,6 +12,7 @@ import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import type { NetworkKernel } from '../../agent/kernel/network-kernel.ts'
 import { createLocalNetworks } from '../../agent/network/create-local-networks.ts'
+import { SocketHolder } from '../../agent/network/dns/socket-holder.ts'
 import type { Compressor } from '../base/compressor.ts'
 import { DOCKER_ROOT } from '../base/docker-root.ts'
 import type { Logger } from '../base/logger.ts'
@@ -28,6 +29,7 @@ import { SETTINGS } from './config/settings/settings.ts'
 import { idMapping, readHostText } from './config/user-namespaces.ts'
 
 export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
+const STANDBY_RESOLVER = fileURLToPath(new URL('./resolver/resolver-main.js', import.meta.url))
 
 const OOM_SCORE_PATH = '/proc/self/oom_score_adj'
 /**
@@ -88,6 +90,14 @@ export async function createEngine(
         containers: connectable,
         fixedAddresses,
         overlayAttachments: attachments,
+        holder: new SocketHolder({
+          processes: kernel.processes,
+          monitorPath: MONITOR_PATH,
+          standby: [process.execPath, STANDBY_RESOLVER, config.execRoot, ...config.dns],
+          execRoot: config.execRoot,
+          clock,
+          logger,
+        }),
         onEvent: event =>
           events.publish('network', event.Action ?? '', event.Actor?.ID ?? '', event.Actor?.Attributes ?? {}),
         ...networkOptions(config),

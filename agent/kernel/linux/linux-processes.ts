@@ -193,6 +193,16 @@ export class LinuxProcesses implements KernelProcesses {
     return socket !== undefined && connection.writableLength === 0 && this.#libc.sendDescriptor(socket, bytes, fd)
   }
 
+  takeDescriptors(pid: number, fds: readonly number[]): readonly number[] | undefined {
+    const owner = this.#libc.pidfdOpen(pid, 0)
+    if (owner < 0) return undefined
+    const copies = fds.map(fd => this.#libc.pidfdGetfd(owner, fd, 0)).filter(fd => fd >= 0)
+    closeSync(owner)
+    if (copies.length === fds.length) return copies
+    for (const fd of copies) closeSync(fd)
+    return undefined
+  }
+
   connectDatagram(path: string): DatagramSender | undefined {
     return connectDatagram(this.#libc, path)
   }

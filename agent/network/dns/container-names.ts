@@ -10,20 +10,16 @@ import type { Sandboxes } from '../sandboxes.ts'
  * use.
  */
 export class ContainerNames {
-  readonly #sandboxes: Sandboxes
+  readonly #sandboxes: Pick<Sandboxes, 'get' | 'members'>
   readonly #overlayTable: (networkId: string) => OverlayTable | undefined
-  /** Networks without names: the default bridge, the gateway bridge and the ingress network. */
-  readonly #isNameless: (endpoint: EndpointRecord) => boolean
   readonly #tables = new Map<string, NameTable>()
 
   constructor(options: {
-    readonly sandboxes: Sandboxes
+    readonly sandboxes: Pick<Sandboxes, 'get' | 'members'>
     readonly overlayTable: (networkId: string) => OverlayTable | undefined
-    readonly isNameless: (endpoint: EndpointRecord) => boolean
   }) {
     this.#sandboxes = options.sandboxes
     this.#overlayTable = options.overlayTable
-    this.#isNameless = options.isNameless
   }
 
   /** To be called when members or the table of a network changed. */
@@ -49,6 +45,11 @@ export class ContainerNames {
 
   #endpoints(containerId: string): readonly EndpointRecord[] {
     return (this.#sandboxes.get(containerId)?.endpoints ?? []).filter(endpoint => !this.#isNameless(endpoint))
+  }
+
+  /** Networks without names: the default bridge, the gateway bridge and the ingress network. */
+  #isNameless({ isHidden, networkName, networkId }: EndpointRecord): boolean {
+    return isHidden || networkName === 'bridge' || this.#overlayTable(networkId)?.ingress === true
   }
 
   #table(endpoint: EndpointRecord): NameTable {

@@ -7,9 +7,11 @@ import type { LocalNames } from './dns-answer.ts'
 import type { Upstream } from './dns-forwarder.ts'
 import { RESOLVER_ADDRESS, type DnsServer } from './dns-server.ts'
 import type { HostResolver } from './host-resolver.ts'
+import type { SocketHolder } from './socket-holder.ts'
 
 export interface ContainerResolversDeps {
   readonly dns: DnsServer
+  readonly holder?: SocketHolder | undefined
   readonly sandboxes: Sandboxes
   readonly overlays: Overlays
   readonly isInternal: (networkId: string) => boolean
@@ -24,13 +26,7 @@ export class ContainerResolvers implements AsyncDisposable {
 
   constructor(deps: ContainerResolversDeps) {
     this.#deps = deps
-    const overlayTable = (id: string): ReturnType<Overlays['previousTable']> => deps.overlays.get(id)?.table
-    this.#names = new ContainerNames({
-      sandboxes: deps.sandboxes,
-      overlayTable,
-      isNameless: endpoint =>
-        endpoint.isHidden || endpoint.networkName === 'bridge' || overlayTable(endpoint.networkId)?.ingress === true,
-    })
+    this.#names = new ContainerNames({ sandboxes: deps.sandboxes, overlayTable: id => deps.overlays.get(id)?.table })
   }
 
   /** Names that the container's resolver answers by itself. */
@@ -62,12 +58,28 @@ export class ContainerResolvers implements AsyncDisposable {
 
   /** @param mayHaveOldRules an earlier daemon's rules may still be in the namespace */
   async open(record: SandboxRecord, mayHaveOldRules: boolean): Promise<void> {
-    if (!this.isNeeded(record) || this.#deps.dns.isOpen(record.netnsPath)) return
-    const view = { names: this.#names.of(record.container.id), upstreams: () => this.#upstreams(record) }
-    await this.#deps.dns.open(record.netnsPath, view, mayHaveOldRules)
+    const { dns, holder, hostResolver } = this.#deps
+    const { netnsPath: netns, container } = record
+    if (!dns.isOpen(netns)) {
+      if (!this.isNeeded(record)) return
+      const view = {
+        names: this.#names.of(container.id),
+        upstreams: () => upstreamsOf(record, this.#hasExternalAccess(container.id), hostResolver),
+      }
+      await dns.open(netns, view, mayHaveOldRules, mayHaveOldRules ? holder?.take(netns) : undefined)
+    }
+    const sockets = dns.socketsOf(netns)
+    if (sockets !== undefined)
+      holder?.hold({ netns, sockets, hasExternalAccess: this.#hasExternalAccess(container.id) })
+  }
+
+  /** To be called when the resolvers of all running containers are open after a restart. */
+  endTakeover(): void {
+    this.#deps.holder?.endTakeover()
   }
 
   close(record: SandboxRecord): void {
+    this.#deps.holder?.release(record.netnsPath)
     this.#deps.dns.close(record.netnsPath)
   }
 
@@ -78,16 +90,7 @@ export class ContainerResolvers implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#deps.dns[Symbol.asyncDispose]()
-  }
-
-  /**
-   * Servers from `--dns` are queried from the container's namespace: they may run in the container or on an internal
-   * network.
-   */
-  #upstreams({ container, netnsPath }: SandboxRecord): readonly Upstream[] {
-    if (container.dns.length > 0)
-      return container.dns.filter(ip => ip !== RESOLVER_ADDRESS).map(server => ({ server, netns: netnsPath }))
-    return this.#hasExternalAccess(container.id) ? this.#deps.hostResolver().upstreams.map(server => ({ server })) : []
+    this.#deps.holder?.[Symbol.dispose]()
   }
 
   /** A container that has only internal networks must not reach external DNS either, as in dockerd since 26.0. */
@@ -95,4 +98,18 @@ export class ContainerResolvers implements AsyncDisposable {
     const endpoints = this.#deps.sandboxes.get(containerId)?.endpoints ?? []
     return endpoints.some(({ networkId }) => !this.#deps.isInternal(networkId))
   }
+}
+
+/**
+ * The servers that a container's queries are forwarded to. Those from `--dns` are queried from the container's
+ * namespace: they may run in the container or on an internal network.
+ */
+export function upstreamsOf(
+  { container, netnsPath }: SandboxRecord,
+  hasExternalAccess: boolean,
+  hostResolver: () => HostResolver,
+): readonly Upstream[] {
+  if (container.dns.length > 0)
+    return container.dns.filter(ip => ip !== RESOLVER_ADDRESS).map(server => ({ server, netns: netnsPath }))
+  return hasExternalAccess ? hostResolver().upstreams.map(server => ({ server })) : []
 }

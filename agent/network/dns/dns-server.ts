@@ -1,8 +1,10 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer, type Server, type Socket as Connection } from 'node:net'
+import { poll } from '../../../src/base/async/poll.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { randomInt, type Random } from '../../../src/base/random.ts'
+import type { BoundSocket } from '../../kernel/dns-sockets.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { answerLocally, failureReply, fitDatagram, parseQuery, type LocalNames } from './dns-answer.ts'
 import { DnsForwarder, takeMessage, withLength, type Upstream } from './dns-forwarder.ts'
@@ -13,10 +15,23 @@ const DNS_PORT = 53
 /** Limit of open TCP connections for each container. */
 const CONNECTIONS_MAX = 64
 const IDLE_MS = 10_000
+/** How long a stop waits for forwarded queries. A client whose query is lost asks again only after seconds. */
+const DRAIN_MS = 1_000
+const DRAIN_POLL_MS = 5
+
+interface ResolverKernel extends Pick<NetworkKernel, 'sockets'> {
+  readonly nft: Pick<NetworkKernel['nft'], 'run'>
+}
+
+export interface ResolverSockets {
+  readonly udp: BoundSocket
+  readonly tcp: BoundSocket
+}
 
 interface Resolver {
   /** nftables rules that redirect to the sockets; undefined if they are bound to port 53 itself. */
   rules?: string
+  readonly sockets: ResolverSockets
   readonly udp: Socket
   readonly tcp: Server
   readonly connections: Set<Connection>
@@ -30,19 +45,22 @@ export interface ResolverView {
 
 /** Embedded DNS server of containers at 127.0.0.11: sockets in their network namespaces, served by this process. */
 export class DnsServer implements AsyncDisposable {
-  readonly #kernel: NetworkKernel
+  readonly #kernel: ResolverKernel
+  readonly #clock: Clock
   readonly #random: Random
   readonly #logger: Logger
   readonly #forwarder: DnsForwarder
   readonly #resolvers = new Map<string, Resolver>()
+  #unanswered = 0
 
   constructor(options: {
-    readonly kernel: NetworkKernel
+    readonly kernel: ResolverKernel
     readonly clock: Clock
     readonly random: Random
     readonly logger: Logger
   }) {
     this.#kernel = options.kernel
+    this.#clock = options.clock
     this.#random = options.random
     this.#logger = options.logger
     this.#forwarder = new DnsForwarder(options.clock, options.kernel.sockets)
@@ -50,6 +68,10 @@ export class DnsServer implements AsyncDisposable {
 
   isOpen(netns: string): boolean {
     return this.#resolvers.has(netns)
+  }
+
+  socketsOf(netns: string): ResolverSockets | undefined {
+    return this.#resolvers.get(netns)?.sockets
   }
 
   /** nftables rules that redirect a namespace's queries to the resolver; undefined if there are none. */
@@ -60,10 +82,14 @@ export class DnsServer implements AsyncDisposable {
   /**
    * Opens the resolver of a namespace; idempotent.
    * @param isAgain an earlier daemon's rules may still be there
+   * @param inherited the sockets of that daemon
    */
-  async open(netns: string, view: ResolverView, isAgain: boolean): Promise<void> {
+  async open(netns: string, view: ResolverView, isAgain: boolean, inherited?: ResolverSockets): Promise<void> {
     if (this.#resolvers.has(netns)) return
-    const { udpPort, tcpPort } = this.#listen(netns, view, 0)
+    const sockets = inherited ?? this.#bind(netns, 0)
+    const [udpPort, tcpPort] = [sockets.udp.port, sockets.tcp.port]
+    this.serve(netns, view, sockets)
+    if (udpPort === DNS_PORT) return
     try {
       await this.#kernel.nft.run(netns, resolverTable(udpPort, tcpPort, isAgain))
       const resolver = this.#resolvers.get(netns)
@@ -73,20 +99,26 @@ export class DnsServer implements AsyncDisposable {
       // on all addresses.
       this.#logger.warn('the resolver of a container takes port 53 itself', { netns, err })
       this.close(netns)
-      this.#listen(netns, view, DNS_PORT)
+      this.serve(netns, view, this.#bind(netns, DNS_PORT))
     }
   }
 
-  #listen(netns: string, view: ResolverView, port: number): { readonly udpPort: number; readonly tcpPort: number } {
-    const udpSocket = this.#kernel.sockets.bind(netns, 'udp', RESOLVER_ADDRESS, port)
-    const tcpSocket = this.#kernel.sockets.bind(netns, 'tcp', RESOLVER_ADDRESS, port)
-    const resolver: Resolver = { udp: createSocket('udp4'), tcp: createServer(), connections: new Set() }
+  /** Answers on sockets that the namespace's queries already reach. It owns them from now on. */
+  serve(netns: string, view: ResolverView, sockets: ResolverSockets): void {
+    const resolver: Resolver = { sockets, udp: createSocket('udp4'), tcp: createServer(), connections: new Set() }
     this.#serveUdp(resolver.udp, view)
     this.#serveTcp(resolver, view)
-    resolver.udp.bind({ fd: udpSocket.fd })
-    resolver.tcp.listen({ fd: tcpSocket.fd })
+    resolver.udp.bind({ fd: sockets.udp.fd })
+    resolver.tcp.listen({ fd: sockets.tcp.fd })
     this.#resolvers.set(netns, resolver)
-    return { udpPort: udpSocket.port, tcpPort: tcpSocket.port }
+  }
+
+  #bind(netns: string, port: number): ResolverSockets {
+    const { sockets } = this.#kernel
+    return {
+      udp: sockets.bind(netns, 'udp', RESOLVER_ADDRESS, port),
+      tcp: sockets.bind(netns, 'tcp', RESOLVER_ADDRESS, port),
+    }
   }
 
   close(netns: string): void {
@@ -99,6 +131,7 @@ export class DnsServer implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await poll(() => this.#unanswered === 0, { clock: this.#clock, intervalMs: DRAIN_POLL_MS, timeoutMs: DRAIN_MS })
     for (const netns of [...this.#resolvers.keys()]) this.close(netns)
   }
 
@@ -143,7 +176,12 @@ export class DnsServer implements AsyncDisposable {
     if (query === undefined) return undefined
     const local = answerLocally(query, view.names, addresses => this.#shuffle(addresses))
     if (local !== undefined) return protocol === 'udp' ? fitDatagram(query, local) : local
-    return (await this.#forwarder.forward(bytes, view.upstreams(), protocol)) ?? failureReply(query)
+    this.#unanswered += 1
+    try {
+      return (await this.#forwarder.forward(bytes, view.upstreams(), protocol)) ?? failureReply(query)
+    } finally {
+      this.#unanswered -= 1
+    }
   }
 
   #shuffle(addresses: readonly string[]): readonly string[] {
