@@ -127,7 +127,7 @@ export class Agent implements AsyncDisposable {
       executor,
       db: this.#db,
       reporter: this.#reporter,
-      settled: (taskId, state, signal) => this.#settled(taskId, state, signal),
+      settled: (...call) => this.#settled(...call),
       clock,
       logger,
     })
@@ -282,10 +282,15 @@ export class Agent implements AsyncDisposable {
    * See TaskClients.settled(). During a shutdown it returns at once: the managers know already, and there is no
    * session.
    */
-  async #settled(taskId: string, state: 'reachable' | 'withdrawn', signal: AbortSignal): Promise<void> {
+  async #settled(
+    taskId: string,
+    state: 'reachable' | 'withdrawn',
+    signal: AbortSignal,
+    assets?: string,
+  ): Promise<void> {
     if (this.#isGoingDown) return
     try {
-      const request = { taskId, withdrawn: state === 'withdrawn' }
+      const request = { taskId, withdrawn: state === 'withdrawn', ...(assets !== undefined && { assets }) }
       await this.#retry(
         client => client.unary(DISPATCHER_RPC.awaitBalancers, request, { signal, timeoutMs: SETTLE_TIMEOUT_MS }),
         { signal, timeoutMs: SETTLE_SEARCH_MS },

@@ -35,7 +35,10 @@ export interface TaskManagerOptions {
 }
 
 /** See TaskClients.settled(). */
-export type SettleClients = (taskId: string, ...args: Parameters<TaskClients['settled']>) => Promise<void>
+export type SettleClients = (
+  taskId: string,
+  ...args: [...Parameters<TaskClients['settled']>, assets?: string]
+) => Promise<void>
 
 /**
  * Drives one task with its controller, one step at a time, as nextOp() decides. A lower desired state interrupts the
@@ -224,7 +227,7 @@ export class TaskManager implements AsyncDisposable {
       leave: () => this.#leave(),
       reportUnhealthy: isUnhealthy => this.#report(withHealth(this.#status, isUnhealthy)),
       reportStart: report => this.#reportStart(report),
-      settled: (state, signal) => this.#settled(this.#task.id, state, signal),
+      settled: (state, signal) => this.#settled(this.#task.id, state, signal, this.#status.assets),
     }
   }
 
@@ -245,8 +248,10 @@ export class TaskManager implements AsyncDisposable {
   async #advance(state: TaskState, message: string, err: string): Promise<void> {
     this.#misses = this.#failures = 0
     const seen = await this.#observe(state)
-    const { fetched } = this.#status
-    await this.#report(make('TaskStatus', { state, timestampMs: this.#clock.nowMs(), message, err, ...seen, fetched }))
+    const { fetched, assets } = this.#status
+    await this.#report(
+      make('TaskStatus', { state, timestampMs: this.#clock.nowMs(), message, err, ...seen, fetched, assets }),
+    )
   }
 
   async #observe(state: TaskState): Promise<Pick<TaskStatus, 'container' | 'hostPorts'>> {

@@ -32,7 +32,7 @@ import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
 import { taskSecrets, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
 import { NO_WORK, type Watched, type WorkProbes } from './work-watch.ts'
-import type { VolumeGate } from './feature-hooks.ts'
+import type { TaskAssets, VolumeGate } from './feature-hooks.ts'
 import type { StartLimiter } from '../engine/start-limiter.ts'
 
 /** Drain time: open connections may finish, and DNS answers with the address expire. */
@@ -52,6 +52,8 @@ export interface ContainerSurroundings {
   readonly volumes?: VolumeGate | undefined
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe | undefined
+  /** Absent: no HTTP ingress. */
+  readonly assets?: TaskAssets | undefined
   /** Absent: no task is seen to work on its data. */
   readonly work?: WorkProbes | undefined
   /** Shared by all tasks of this node. */
@@ -129,7 +131,7 @@ export class ContainerController implements Controller {
       ? await this.#awaitInitialization(id, clients, signal)
       : await this.#firstVerdict(container, clients, signal)
     if (verdict === 'healthy' && !isCompose) await this.#awaitPorts(id, signal)
-    if (verdict === 'healthy' && this.#hasClients()) await clients.settled('reachable', signal)
+    if (verdict === 'healthy' && this.#hasClients()) await this.#becomeReachable(clients, signal)
     if (verdict === 'unhealthy') await this.#failUnhealthy(id)
     if (verdict === 'ended' && (isCompose || hasHealthCheck((await this.#require()).Config))) await this.#hasEnded()
   }
@@ -138,6 +140,7 @@ export class ContainerController implements Controller {
     const container = await this.#require()
     const id = container.Id ?? this.#name
     using _opening = this.#reportOpening(container, clients)
+    using _assets = this.#reportAssets(container, clients)
     for (;;) {
       const verdict = await waitForVerdict(this.#around.engine, id, ['unhealthy', 'ended'], signal)
       if (verdict === 'unhealthy' && (await this.#mustStop(clients, signal))) {
@@ -471,6 +474,23 @@ export class ContainerController implements Controller {
     report().catch((err: unknown) => {
       if (!ended.signal.aborted) this.#around.logger.debug('cannot report that a task listens', { err })
     })
+    return { [Symbol.dispose]: () => ended.abort() }
+  }
+
+  /** Resolves when all nodes know the task, and have the files that its pages will ask for. */
+  async #becomeReachable(clients: TaskClients, signal: AbortSignal): Promise<void> {
+    const assets = await this.#around.assets?.beforeServing(this.#task, await this.#require(), signal)
+    if (assets !== undefined) await clients.reportStart?.({ assets })
+    await clients.settled('reachable', signal)
+  }
+
+  #reportAssets(container: ContainerInspectResponse, clients: TaskClients): Disposable {
+    const ended = new AbortController()
+    const report = async (assets: string | undefined): Promise<void> => clients.reportStart?.({ assets })
+    if (this.#hasClients())
+      this.#around.assets?.whileRunning(this.#task, container, report, ended.signal).catch((err: unknown) => {
+        if (!ended.signal.aborted) this.#around.logger.warn('cannot report the assets of a task', { err })
+      })
     return { [Symbol.dispose]: () => ended.abort() }
   }
 

@@ -51,7 +51,9 @@ export interface TaskClients {
   settled(state: 'reachable' | 'withdrawn', signal: AbortSignal): Promise<void>
 }
 
-export type StartReport = Partial<Pick<TaskStatus, 'healthOutput' | 'initializing' | 'isOpening' | 'message' | 'err'>>
+export type StartReport = Partial<
+  Pick<TaskStatus, 'healthOutput' | 'initializing' | 'isOpening' | 'assets' | 'message' | 'err'>
+>
 
 export interface Observation {
   readonly container?: ContainerStatus

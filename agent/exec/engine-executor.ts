@@ -10,7 +10,7 @@ import { ContainerController } from './container-controller.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 import type { Dependency, DependencyRef, Executor } from './executor.ts'
-import type { IngressProxy, VolumeGate } from './feature-hooks.ts'
+import type { IngressProxy, TaskAssets, VolumeGate } from './feature-hooks.ts'
 import { NetworkProgrammer } from './network-programmer.ts'
 import type { PlainAttachments } from './plain-attachments.ts'
 import type { TaskImages } from './pull-image.ts'
@@ -32,6 +32,7 @@ export interface EngineExecutorOptions {
   readonly volumes?: VolumeGate
   /** Absent: no HTTP ingress. */
   readonly proxy?: IngressProxy
+  readonly assets?: TaskAssets
   /** Absent: no task waits for its ports. */
   readonly ports?: PortProbe
   /** Absent: no task is seen to work on its data. */
@@ -61,6 +62,7 @@ export class EngineExecutor implements Executor {
       clock: options.clock,
       logger: options.logger,
       proxy: options.proxy,
+      assets: options.assets,
       secrets: this.#secrets,
     })
   }
@@ -90,6 +92,7 @@ export class EngineExecutor implements Executor {
       work: this.#options.work,
       volumes: this.#options.volumes,
       ports: this.#options.ports,
+      assets: this.#options.assets,
       node: () => this.#node,
       secrets: { secret: id => this.#secrets.get(id), config: id => this.#configs.get(id) },
       ...(images === undefined ? {} : { images }),

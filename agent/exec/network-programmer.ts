@@ -7,7 +7,7 @@ import { WorkQueue } from '../../src/base/async/work-queue.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'
 import type { Networks } from '../network/networks.ts'
 import { wholeTable } from './executor.ts'
-import type { IngressProxy } from './feature-hooks.ts'
+import type { IngressProxy, TaskAssets } from './feature-hooks.ts'
 import { withStandIns } from './stand-ins.ts'
 
 /** The part of the engine that programs overlay networks. */
@@ -33,6 +33,7 @@ export class NetworkProgrammer implements AsyncDisposable {
   readonly #removed = new Set<string>()
   readonly #watchers = new Set<() => void>()
   readonly #proxy: IngressProxy | undefined
+  readonly #assets: Pick<TaskAssets, 'follow'> | undefined
   readonly #secrets: ReadonlyMap<string, Secret>
   /** Networks whose newest table the proxy has yet to serve. */
   readonly #unserved = new WorkQueue<string>()
@@ -46,11 +47,13 @@ export class NetworkProgrammer implements AsyncDisposable {
     readonly logger: Logger
     /** Absent: this host has no HTTP ingress. */
     readonly proxy?: IngressProxy | undefined
+    readonly assets?: Pick<TaskAssets, 'follow'> | undefined
     /** Certificates and users for the proxy. */
     readonly secrets?: ReadonlyMap<string, Secret>
   }) {
     this.#engine = options.engine
     this.#proxy = options.proxy
+    this.#assets = options.assets
     this.#secrets = options.secrets ?? new Map()
     this.#clock = options.clock
     this.#logger = options.logger
@@ -159,10 +162,12 @@ export class NetworkProgrammer implements AsyncDisposable {
 
   /** A failure of the proxy alone leaves the network in use. */
   async #serveHttp(table: NetworkTable): Promise<void> {
+    const fetched = this.#assets?.follow(table)
     try {
       if (table.httpIngress === undefined) await this.#proxy?.stop()
       else await this.#proxy?.apply(table, this.#secrets)
       this.#isRouting = table.httpIngress !== undefined
+      if (fetched !== undefined) await fetched
       // Unless a newer table has failed meanwhile, or the network is to be removed.
       if (this.#wanted.get(table.networkId) === table && !this.#failures.has(table.networkId))
         this.#succeeded(table.networkId)

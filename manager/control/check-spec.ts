@@ -1,5 +1,6 @@
 import { supports, versionNeeded, withVersions, type Ability } from '../../src/api/swarm/capability.ts'
 import { ownersOf } from '../../src/api/swarm/host/sidecars.ts'
+import { ASSETS_LABEL } from '../../src/api/swarm/http/own-assets.ts'
 import { EARLY_NAMES_LABEL } from '../../src/api/swarm/labels/network-labels.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
@@ -65,6 +66,7 @@ function checkLabelVersions(view: StoreView, spec: ServiceSpec, before: ServiceS
     [updateLabelNames(labels), 'update-labels', 'managers'],
     [Object.keys(portLabelsOf(spec)), 'closed-ports', 'nodes'],
     [EARLY_NAMES_LABEL in labels ? [EARLY_NAMES_LABEL] : [], 'early-names', 'nodes'],
+    [ASSETS_LABEL in labels ? [ASSETS_LABEL] : [], 'kept-assets', 'nodes'],
     [
       Object.keys(labels).filter(name => /^shoal\.http\.(?:routes\.[^.]+\.)?verify$/.test(name)),
       'verified-backends',

@@ -62,10 +62,11 @@ export function applyTaskStatuses(
   for (const { taskId, status } of updates) {
     const task = tx.get('task', taskId)
     if (task === undefined || task.nodeId !== nodeId || status === undefined || !isNewStatus(task, status)) continue
-    // The time says since when a task runs, which a report of fetched images does not change.
-    const held = task.status && status.fetched && { ...task.status, fetched: status.fetched }
-    const isOnlyFetched = held !== undefined && !isNewStatus({ ...task, status: held }, status)
-    const applied = isOnlyFetched ? held : { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId }
+    // The time says since when a task runs, which a report of fetched images or of assets does not change.
+    const { fetched, assets } = status
+    const held = task.status && { ...task.status, ...(fetched && { fetched }), ...(assets !== undefined && { assets }) }
+    const isOnlyNote = held !== undefined && !isNewStatus({ ...task, status: held }, status)
+    const applied = isOnlyNote ? held : { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId }
     tx.update('task', withStatus(task, applied))
   }
 }

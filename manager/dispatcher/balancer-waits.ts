@@ -17,6 +17,7 @@ const HEARTBEAT_ONLY_LIMIT_MS = 2_000
 interface Wait {
   readonly task: Task
   readonly isWithdrawn: boolean
+  readonly assets: string | undefined
   /** Missing confirmations by network. Undefined while no table has the change. */
   readonly open: Map<string, MissingConfirmations | undefined>
   readonly finish: () => void
@@ -67,13 +68,14 @@ export class BalancerWaits {
    * Resolves when each node on the task's networks sends clients to the task, or no longer does (`isWithdrawn`); at the
    * latest after CONFIRM_LIMIT_MS and twice the lag: once for the table to leave, once for the nodes to apply it.
    * A node that is still ready gets READY_EXTRA_MS instead.
+   * @param assets the ingress network's table must name these for the task, so that the nodes have fetched them
    * @returns ids of the nodes that did not confirm the change
    */
-  async until(task: Task, isWithdrawn: boolean, signal: AbortSignal): Promise<readonly string[]> {
+  async until(task: Task, isWithdrawn: boolean, signal: AbortSignal, assets?: string): Promise<readonly string[]> {
     let finish = (): void => {}
     const done = new Promise<void>(resolve => (finish = resolve))
     const networkIds = task.networks.filter(hasAddress).map(({ networkId }) => networkId)
-    const wait: Wait = { task, isWithdrawn, open: new Map(networkIds.map(id => [id, undefined])), finish }
+    const wait: Wait = { task, isWithdrawn, assets, open: new Map(networkIds.map(id => [id, undefined])), finish }
     this.#waits.add(wait)
     const heartbeatOnly = this.#clock.after(HEARTBEAT_ONLY_LIMIT_MS, () =>
       this.#drop(wait, id => !this.#appliedBy(id).confirmsAtOnce),
@@ -202,9 +204,10 @@ function finishIfConfirmed({ open, finish }: Wait): void {
   if (open.size === 0) finish()
 }
 
-function hasChange({ endpoints }: SharedTable, { task, isWithdrawn }: Wait): boolean {
+function hasChange({ endpoints, ingress }: SharedTable, { task, isWithdrawn, assets }: Wait): boolean {
   const endpoint = endpoints.find(({ taskId }) => taskId === task.id)
-  return isWithdrawn ? endpoint?.ready !== true : endpoint !== undefined
+  if (isWithdrawn) return endpoint?.ready !== true
+  return endpoint !== undefined && (!ingress || assets === undefined || endpoint.assets === assets)
 }
 
 /** Includes unknown and disconnected nodes: they keep load balancing while they reconnect to this leader. */

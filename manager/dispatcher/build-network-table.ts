@@ -190,6 +190,7 @@ function endpointOf(network: Network, task: Task, node: Node): NetworkEndpoint |
     ...(task.slot > 0 && task.jobIteration === undefined && !isOneOff(task) ? { slot: task.slot } : {}),
     ...(node.status?.state === 'down' ? { lost: true } : {}),
     ...(hostname === undefined ? {} : { hostname }),
+    ...(network.spec?.ingress === true && task.status?.assets !== undefined && { assets: task.status.assets }),
   }
 }
 

@@ -325,7 +325,7 @@ export class Dispatcher implements AsyncDisposable {
     const task = this.#deps.store.view().get('task', request.taskId)
     if (task === undefined || task.nodeId !== callerOf(context)) return { silentNodeIds: [] }
     const signal = AbortSignal.any([context.signal, this.#group.signal])
-    return { silentNodeIds: await this.#balancers.until(task, request.withdrawn, signal) }
+    return { silentNodeIds: await this.#balancers.until(task, request.withdrawn, signal, request.assets) }
   }
 
   async *assignments(request: AssignmentsRequest, context: RpcContext): AsyncIterable<AssignmentsMessage> {

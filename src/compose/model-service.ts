@@ -217,6 +217,7 @@ export interface DeviceRateModel {
 
 /** `x-shoal-http` of a service. Each key is the name of a `shoal.http.*` label without that prefix. */
 export interface HttpModel extends HttpRouteModel {
+  readonly assets?: Texts
   readonly routes?: Readonly<Record<string, HttpRouteModel>>
 }
 

@@ -142,6 +142,7 @@ async function createExecutor(deps: Deps, options: NodeAgentOptions, ingress: Ag
   const executor = new EngineExecutor({
     ...{ engine, attachments, volumes, images, files, clock, logger },
     proxy: ingress.proxy,
+    assets: ingress.assets,
     ports: ingress.ports,
     work: {
       activity: id => {

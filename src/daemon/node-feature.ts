@@ -1,7 +1,7 @@
 import type { Agent } from '../../agent/agent.ts'
 import type { LocalEngine } from '../../agent/engine/local-engine.ts'
 import type { PortProbe } from '../../agent/exec/port-check.ts'
-import type { IngressProxy, VolumeGate } from '../../agent/exec/feature-hooks.ts'
+import type { IngressProxy, TaskAssets, VolumeGate } from '../../agent/exec/feature-hooks.ts'
 import type { TaskImages, TaskImagesOptions } from '../../agent/exec/pull-image.ts'
 import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
@@ -131,6 +131,7 @@ export interface TransferDeps extends AgentDeps {
 /** What the executor needs of the HTTP ingress. */
 export interface AgentIngress extends AsyncDisposable {
   readonly proxy: IngressProxy
+  readonly assets: TaskAssets
   readonly ports: PortProbe
   /** The state of the ingress, for the node's description. */
   describe(): { readonly httpProblem: string | undefined; readonly httpFaults: readonly string[] }

@@ -124,10 +124,12 @@ export interface ConfirmNetworksResponse {}
 /**
  * Waits until all nodes have updated their load balancers for a task. Its node calls this before it reports the task as
  * running, and before it stops the task (withdrawn: no node sends it clients any more).
+ * assets: the task has reported these, and the nodes must have a table with them.
  */
 export interface AwaitBalancersRequest {
   readonly taskId: string
   readonly withdrawn: boolean
+  readonly assets?: string
 }
 
 export interface AwaitBalancersResponse {
@@ -319,6 +321,8 @@ export interface NetworkEndpoint {
   readonly namedEarly?: boolean
   /** Starting, in a service without a ready task: it gets connections, except from the HTTP ingress */
   readonly standsIn?: boolean
+  /** ingress network: as in its task's status */
+  readonly assets?: string
 }
 
 /** Another node's own address on the network. */

@@ -442,6 +442,8 @@ export interface TaskStatus {
   readonly isOpening?: boolean
   /** it fails its health check, and its node asks whether to stop it */
   readonly isUnhealthy?: boolean
+  /** id of the list of scripts, styles and images that its node offers to the ingress */
+  readonly assets?: string
   /** of a pending task; read it with unmetRequirementsOf() */
   readonly unmet?: UnmetRequirements
 }

@@ -5617,6 +5617,13 @@ export const SCHEMA = {
        "fields": {}
       },
       "AwaitBalancersRequest": {
+       "oneofs": {
+        "_assets": {
+         "oneof": [
+          "assets"
+         ]
+        }
+       },
        "fields": {
         "taskId": {
          "type": "string",
@@ -5625,6 +5632,13 @@ export const SCHEMA = {
         "withdrawn": {
          "type": "bool",
          "id": 2
+        },
+        "assets": {
+         "type": "string",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -6176,6 +6190,11 @@ export const SCHEMA = {
          "oneof": [
           "standsIn"
          ]
+        },
+        "_assets": {
+         "oneof": [
+          "assets"
+         ]
         }
        },
        "fields": {
@@ -6246,6 +6265,13 @@ export const SCHEMA = {
         "standsIn": {
          "type": "bool",
          "id": 71,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "assets": {
+         "type": "string",
+         "id": 72,
          "options": {
           "proto3_optional": true
          }
@@ -9207,6 +9233,11 @@ export const SCHEMA = {
          "oneof": [
           "isUnhealthy"
          ]
+        },
+        "_assets": {
+         "oneof": [
+          "assets"
+         ]
         }
        },
        "fields": {
@@ -9289,6 +9320,13 @@ export const SCHEMA = {
         "isUnhealthy": {
          "type": "bool",
          "id": 135,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "assets": {
+         "type": "string",
+         "id": 136,
          "options": {
           "proto3_optional": true
          }

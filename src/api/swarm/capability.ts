@@ -48,7 +48,7 @@ const CAPABILITIES = [
       'reported-tasks',
     ],
   },
-  { number: 11, version: '0.6.0', adds: ['file-listings', 'host-paths', 'image-update-rollbacks'] },
+  { number: 11, version: '0.6.0', adds: ['file-listings', 'host-paths', 'image-update-rollbacks', 'kept-assets'] },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

@@ -9,7 +9,7 @@ import { readOwnTransport, TRANSPORT_NAMES } from './own-transport.ts'
 import { hasTraefikRoutes, readTraefikLabels } from './traefik/labels.ts'
 
 /** The `shoal.http.*` labels that may be combined with Traefik labels, because Traefik has none for these settings. */
-const ADDITIONS = ['tls', ...TRANSPORT_NAMES, 'maintenance', 'maintenance-allow']
+const ADDITIONS = ['tls', ...TRANSPORT_NAMES, 'maintenance', 'maintenance-allow', 'assets']
 /** Steps that also apply to the maintenance page, as they do in `shoal.http.*` routes. */
 const BEFORE_MAINTENANCE: readonly HttpStep['kind'][] = ['responseHeaders', 'allow', 'cors']
 

@@ -2,6 +2,7 @@ import type { Labels } from '../labels/label-values.ts'
 import { badLabelText, shown, switchOf, unknownName, type Label } from './http-values.ts'
 import { CLUSTER_LABELS } from './ingress-settings.ts'
 import type { LabelReport } from './label-report.ts'
+import { ASSETS_LABEL, readAssetSettings } from './own-assets.ts'
 import { TRANSPORT_NAMES } from './own-transport.ts'
 
 export const PREFIX = 'shoal.http.'
@@ -14,7 +15,7 @@ const NAMES = [
   ...NAMES_IN_0_1_0,
   ...TRANSPORT_NAMES,
   ...(['cors', 'cors-methods', 'cors-headers', 'cors-expose', 'cors-credentials', 'cors-max-age'] as const),
-  ...(['compress', 'redirect-paths', 'maintenance', 'maintenance-allow'] as const),
+  ...(['compress', 'redirect-paths', 'maintenance', 'maintenance-allow', 'assets'] as const),
 ]
 export type Name = (typeof NAMES)[number]
 /** Groups of labels that end with the name of a header. */
@@ -82,6 +83,9 @@ export function labelSets(labels: Labels, report: LabelReport): readonly OwnLabe
     const label = { name, value }
     const [, set, rest = name.slice(PREFIX.length)] = SET_LABEL.exec(name.slice(PREFIX.length)) ?? []
     checkName(label, rest)
+    if (rest === 'assets' && set !== undefined)
+      throw badLabelText(label, `it is for the whole service; write ${ASSETS_LABEL}`)
+    if (rest === 'assets') readAssetSettings(labels)
     if (set !== undefined || !(isHeader(rest) || NAMES_IN_0_1_0.some(known => known === rest)))
       report.needsNewerNodes(label)
     if (switchOf(label) !== undefined && SWITCHES_IN_0_1_0.get(rest)?.test(value.trim()) === false)

@@ -77,7 +77,7 @@ const keys: Keys<HttpRouteModel> = {
   headers,
   'request-headers': headers,
 }
-const mapping = object<HttpModel>({ ...keys, routes: named(object<HttpRouteModel>(keys)) })
+const mapping = object<HttpModel>({ ...keys, assets: scalarList, routes: named(object<HttpRouteModel>(keys)) })
 
 /** `x-shoal-http`: a host name, a list of them, or a mapping. Values are checked when they have become labels. */
 export const http: Shape<HttpModel> = {

@@ -1,5 +1,6 @@
 import { connect, Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import { join } from 'node:path'
 import { NO_SOCKETS, readTcpSockets } from '../../../../agent/engine/container/tcp-sockets.ts'
 import type { PortProbe } from '../../../../agent/exec/port-check.ts'
 import type { IngressProxy } from '../../../../agent/exec/feature-hooks.ts'
@@ -12,10 +13,13 @@ import { limitsOrDefaults } from '../../../api/swarm/http/proxy-limits.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { AgentDeps, AgentIngress } from '../../../daemon/node-feature.ts'
 import { Deadline } from '../../../daemon/task-access/deadline.ts'
+import { AssetKeeper } from './assets/asset-keeper.ts'
+import { AssetPublisher } from './assets/asset-publisher.ts'
+import { AssetStore } from './assets/asset-store.ts'
 import { DashboardListener, DashboardTunnel } from './dashboard-tunnel.ts'
 import { ingressPaths } from './local-ingress.ts'
 import { waitForConnect } from './probe-socket.ts'
-import { ProxyController } from './proxy/http-ingress.ts'
+import { ProxyController, type ProxyControllerOptions } from './proxy/http-ingress.ts'
 import { IngressFiles } from './proxy/ingress-files.ts'
 import { portProblem, SiteWatch } from './site-watch.ts'
 
@@ -30,8 +34,11 @@ const HOST_NETWORK = {
 /** Creates this node's HTTP ingress, with its DNS challenges and its route to the dashboard. */
 export function createAgentIngress(deps: AgentDeps, managers: () => readonly string[]): AgentIngress {
   const { dialer, clock, logger } = deps
-  const { execRoot } = deps.config()
-  const proxy = createProxyController(execRoot, deps)
+  const { execRoot, dataRoot } = deps.config()
+  const store = new AssetStore(join(dataRoot, 'http-assets'))
+  const keeper = new AssetKeeper({ ...deps, ...ingressPaths(execRoot), store, refreshProxy: () => proxy.refresh() })
+  const assets = new AssetPublisher({ keeper, store, clock, logger })
+  const proxy: ProxyController = createProxyController(execRoot, deps, () => keeper.answers)
   const challenges = new ChallengeServer({ clock })
   const tunnel = new DashboardTunnel({ dialer, managers, clock, logger })
   const listener = new DashboardListener({ ...deps, ...ingressPaths(execRoot), connect: () => tunnel.connect() })
@@ -44,6 +51,7 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
   })
   return {
     proxy: withDnsChallenges(listener.observe(deps.ingress.observe(proxy)), challenges),
+    assets,
     ports: portProbe({ ...deps, ...ingressPaths(execRoot) }),
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),
     siteReport: () => sites.report,
@@ -72,6 +80,8 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
     end: () => proxy.end(),
     async [Symbol.asyncDispose]() {
       await sites[Symbol.asyncDispose]()
+      assets[Symbol.dispose]()
+      await keeper[Symbol.asyncDispose]()
       await proxy[Symbol.asyncDispose]()
       challenges[Symbol.dispose]()
       listener[Symbol.dispose]()
@@ -84,6 +94,7 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
 export function createProxyController(
   execRoot: string,
   { kernel, monitorPath, clock, logger }: Pick<AgentDeps, 'kernel' | 'monitorPath' | 'clock' | 'logger'>,
+  assets?: ProxyControllerOptions['assets'],
 ): ProxyController {
   const { folder, netnsOf } = ingressPaths(execRoot)
   return new ProxyController({
@@ -91,6 +102,7 @@ export function createProxyController(
     files: new IngressFiles(folder, kernel.mounts),
     monitorPath,
     netnsOf,
+    assets,
     clock,
     logger,
   })

@@ -8,6 +8,7 @@ import { TaskGroup } from '../../../../base/async/task-group.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger.ts'
+import { isSameAssets, type KeptAssets } from './asset-rules.ts'
 import { ConfigValidator, proxyFailed, summarizeAlerts } from './config-validator.ts'
 import { CHECKED_AT, healthFiles, type NodeHealth } from './health-rules.ts'
 import type { IngressFiles } from './ingress-files.ts'
@@ -40,6 +41,8 @@ export interface ProxyControllerOptions {
   readonly monitorPath: string
   /** Namespace in which an overlay network's tasks can be reached. */
   readonly netnsOf: (networkId: string) => string
+  /** The files that the proxy answers itself. */
+  readonly assets?: (() => KeptAssets | undefined) | undefined
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -62,6 +65,7 @@ export class ProxyController implements AsyncDisposable {
   #servers: ServersByBackend
   /** The last applied state. Undefined after a failure, and until a restarted daemon receives its network table. */
   #served: { readonly state: DesiredProxyState; readonly digest: string } | undefined
+  #wanted: { readonly netns: string; readonly state: DesiredProxyState } | undefined
   #health: NodeHealth = 'ok'
   /** The last health check. It is noted before each reload, which resets HAProxy's variables. */
   #checkedMs = 0
@@ -106,6 +110,15 @@ export class ProxyController implements AsyncDisposable {
       this.#problem = stableErrorText(error)
       throw error
     }
+  }
+
+  /** Applies a change of the kept assets to the last table. */
+  async refresh(): Promise<void> {
+    await this.#mutex.run(async () => {
+      const [served, wanted] = [this.#served, this.#wanted]
+      if (wanted === undefined || (served && isSameAssets(served.state.assets, this.#options.assets?.()))) return
+      await this.#serve(wanted.netns, wanted.state)
+    })
   }
 
   /** What HAProxy serves; undefined during a change. */
@@ -162,8 +175,9 @@ export class ProxyController implements AsyncDisposable {
   async #serve(netns: string, wanted: DesiredProxyState): Promise<void> {
     const { files } = this.#options
     this.#served = undefined
-    const state = { ...wanted, health: this.#health }
+    const state = { ...wanted, health: this.#health, assets: this.#options.assets?.() }
     if (this.#supervisor.netns !== undefined && this.#supervisor.netns !== netns) await this.#stop()
+    this.#wanted = { netns, state: wanted }
     await this.#supervisor.killOutdated()
     const before = new Map(this.#servers)
     const paths = { folder: files.folder, controlSocket: this.#control.path }
@@ -213,6 +227,7 @@ export class ProxyController implements AsyncDisposable {
     this.#problem = undefined
     this.#faults = []
     this.#servers = []
+    this.#wanted = undefined
     this.#served = undefined
     const { netns } = this.#supervisor
     await this.#supervisor.stop()

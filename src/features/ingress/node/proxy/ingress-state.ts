@@ -14,6 +14,7 @@ import { readHttpRoutes } from '../../../../api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../../../api/swarm/http/settle-routes.ts'
 import { orReason } from '../../../../api/swarm/labels/label-values.ts'
 import { invalidSpec } from '../../../../api/swarm/validate-annotations.ts'
+import type { KeptAssets } from './asset-rules.ts'
 import type { NodeHealth } from './health-rules.ts'
 
 /** Default route timestamps, since a leader on Shoal 0.1.0 sends none. Service ids then decide route conflicts. */
@@ -25,6 +26,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE---
 /** The desired state of this node's HAProxy. */
 export interface DesiredProxyState extends HttpIngress {
   readonly health?: NodeHealth
+  readonly assets?: KeptAssets | undefined
   /** The routes to serve, oldest first. */
   readonly backends: readonly IngressBackend[]
   /** Certificates with their chains and keys in PEM, by host name. */

@@ -2,6 +2,7 @@ import type { ProxyServer } from '../../../../../agent/haproxy/proxy-control.ts'
 import { limitsOrDefaults } from '../../../../api/swarm/http/proxy-limits.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import { TEXT as LUA_ACTIONS } from './actions.lua.js'
+import { assetFiles, assetRules, assetSettings } from './asset-rules.ts'
 import { passwordCheckSections } from './basic-auth.ts'
 import { authBackendSection } from './forward-auth.ts'
 import { frontendSections, type FrontendPaths } from './frontends.ts'
@@ -79,7 +80,7 @@ export function renderProxyConfig(
   const servers = new Map(sections.map(section => [section.name, assignServerSlots(section, before.get(section.name))]))
   const limits = limitsOrDefaults(state.limits)
   const head = [
-    ...globalSection(paths, open, threads.settings, limits),
+    ...globalSection(paths, open, [...threads.settings, ...assetSettings(state.assets, paths.folder)], limits),
     ...frontendSections(state, paths, shared, { threads: threads.requests, defaults: httpDefaults(limits) }),
     ...relaySections(backends, shared, limits, threads.requests),
     ...checks,
@@ -97,6 +98,7 @@ export function renderProxyConfig(
     'actions.lua': LUA_ACTIONS,
     'no-answer.lua': LUA_NO_ANSWER,
     'hold.lua': LUA_HOLD,
+    ...assetFiles(state.assets),
     ...relayMap(servers, open),
     ...Object.fromEntries(shared.files),
     ...routeMaps(groups, state),
@@ -116,7 +118,11 @@ export function renderProxyConfig(
 
 function backendRules(group: RouteGroup, state: DesiredProxyState, shared: SharedConfigCollector): readonly string[] {
   const upstream = shared.upstream(group.route.protocol, group.route.transport?.verify, state)
-  return [...middlewareRules(group, state, shared), ...transportRules(group.route, upstream, shared)]
+  return [
+    ...middlewareRules(group, state, shared),
+    ...assetRules(group, state.assets, shared.folder),
+    ...transportRules(group.route, upstream, shared),
+  ]
 }
 
 /** A `crt-list`, and a file for each host. */

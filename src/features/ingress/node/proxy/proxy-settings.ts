@@ -52,7 +52,7 @@ export function globalSection(
     listen,
   }: { readonly controlSocket: string; readonly folder: string; readonly listen?: AddressOverrides },
   groups: readonly RouteGroup[],
-  threads: readonly string[],
+  settings: readonly string[],
   limits: HttpLimits,
 ): readonly string[] {
   const rewriteBytes = REWRITE_BYTES + Math.max(0, ...groups.map(roundedAddedHeaderBytes))
@@ -71,7 +71,7 @@ export function globalSection(
     '  tune.h2.initial-window-size 1048576',
     `  hard-stop-after ${limits.drainTimeoutMs}ms`,
     '  expose-experimental-directives',
-    ...threads,
+    ...settings,
     ...['.if version_atleast(3.1)', '  tune.lua.bool-sample-conversion normal', '.endif'],
     `  lua-load-per-thread ${folder}/actions.lua`,
     `  lua-load-per-thread ${folder}/no-answer.lua`,

@@ -38,7 +38,8 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
       serviceName: first.serviceName,
       holdUntilMs: members.find(each => each.holdUntilMs)?.holdUntilMs,
       steps: sharedSteps(members.map(({ route }) => route.middlewares)),
-      members: members.map(({ route, addresses }) => ({
+      members: members.map(({ serviceId, route, addresses }) => ({
+        serviceId,
         port: route.port,
         weight: route.middlewares.weight,
         addresses,
@@ -65,13 +66,13 @@ function plainHttpBackendName(serviceName: string, name: string): string {
   return backendName(serviceName, `plain ${name}`)
 }
 
-function plainHttpGroup(group: RouteGroup, plain: HttpTarget, { addresses }: IngressBackend): RouteGroup {
+function plainHttpGroup(group: RouteGroup, plain: HttpTarget, { serviceId, addresses }: IngressBackend): RouteGroup {
   return {
     ...group,
     name: plainHttpBackendName(group.serviceName, group.name),
     route: { ...group.route, ...plain },
     steps: plain.middlewares.steps ?? [],
-    members: [{ port: plain.port, addresses }],
+    members: [{ serviceId, port: plain.port, addresses }],
     isPlain: true,
   }
 }
@@ -100,6 +101,7 @@ export interface ServerGroup {
 
 /** Tasks of a service, and its share of the requests. */
 export interface WeightedService {
+  readonly serviceId?: string
   readonly port: number
   readonly weight?: number | undefined
   readonly addresses: readonly string[]
