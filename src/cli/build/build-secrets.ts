@@ -26,6 +26,7 @@ export function readSecrets(
   const found = new Map<string, Buffer>([...secretData].map(([id, data]) => [id, Buffer.from(data)]))
   for (const text of texts.filter(text => text !== '')) {
     const { id, file, variable = '' } = parseSecretFlag(text, environment)
+    if (secretData.has(id)) continue
     if (file === undefined && environment[variable] === undefined) onUnset(text, variable)
     const value = file === undefined ? Buffer.from(environment[variable] ?? '') : readNamedFile(file)
     if (value.length > SECRET_BYTES_MAX) throw tooLarge(`the secret ${id} has more than ${SECRET_BYTES_MAX} bytes`)

@@ -79,14 +79,15 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
 }
 
 /**
- * The secrets of a build. Decrypted values and command output are passed in memory; the build reads plain files and
- * environment variables itself.
+ * The secrets of a build. Decrypted values and command output are passed in memory, and so are the values of variables,
+ * which may come from `.env`. The build reads plain files itself.
  */
 function secretsOf(scope: Scope, name: string, build: BuildModel): Pick<BuildFlags, 'secret' | 'secretData'> {
   const secretData = new Map<string, Uint8Array>()
   const secret = (build.secrets ?? []).flatMap(({ source = '', target = source }, at) => {
-    const { data, 'x-sops': isDecrypted, 'x-command': command } = scope.model.secrets[source] ?? {}
+    const { data, environment, 'x-sops': isDecrypted, 'x-command': command } = scope.model.secrets[source] ?? {}
     const hasDecryptedVariable = scope.model.decrypted?.some(([kind, key]) => kind === 'secrets' && key === source)
+    if (data !== undefined && environment !== undefined) secretData.set(target, data)
     if (data === undefined || (isDecrypted !== true && command === undefined && hasDecryptedVariable !== true))
       return secretOf(scope, [name, at], source, target)
     secretData.set(target, data)

@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { fieldChanges } from '../../http/convert/field-changes.ts'
+import { readSecrets } from '../build/build-secrets.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { foldWarnings } from '../stack/load-for-command.ts'
 import { withImageNames } from '../stack/project.ts'
@@ -136,6 +137,16 @@ test('a Dockerfile that copies .env or a secret gets a warning', async () => {
   assert.match(await warningsOf({ Dockerfile: 'FROM x\nCOPY ["keys", "/k"]' }), /copies keys\/a into/)
   assert.equal(await warningsOf({ Dockerfile: 'FROM x\nCOPY . .', '.dockerignore': '.env\nkeys' }), '')
   assert.equal(await warningsOf({ Dockerfile: 'FROM x\nCOPY src .\nCOPY --from=a . .' }), '')
+})
+
+test("a build's secret gets the value that its variable has in .env", async () => {
+  using folder = new ProjectFolder({
+    'compose.yaml': 'services: {web: {build: {context: ., secrets: [key]}}}\nsecrets: {key: {environment: KEY}}',
+    '.env': 'KEY=sesame',
+  })
+  const [build] = convertBuilds({ stack: 'shop', model: await load(folder), isShoal: true })
+  const secrets = readSecrets({ secret: [], ...build?.flags }, {}, (_text, name) => assert.fail(`${name} is unset`))
+  assert.equal(String(secrets.get('key')), 'sesame')
 })
 
 test('many warnings of one kind become one line', () => {
