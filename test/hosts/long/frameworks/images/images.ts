@@ -26,7 +26,7 @@ const STAND_INS = {
   python: {
     source: 'conda-forge',
     packages: 'python=3.13 django gunicorn whitenoise psycopg',
-    settings: ['CMD ["python3"]', 'ENV LANG=C.UTF-8'],
+    settings: ['CMD ["python3"]', 'ENV LANG=C.UTF-8 PYTHONTZPATH=/usr/share/zoneinfo'],
   },
   ruby: {
     source: 'testing',

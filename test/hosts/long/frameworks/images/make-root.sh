@@ -27,7 +27,8 @@ begin() {
 
 # The official images have their language in /usr/local too. The programs of conda-forge use this host's C library.
 add_conda_packages() {
-  copy_package_files "$root/usr/local" ./{include,share,conda-meta,man,sbin} '*.a' '*.map'
+  copy_package_files "$root/usr/local" ./{include,share,conda-meta,man,sbin} '*.a' '*.map' "$@"
+  strip --strip-debug "$root/usr/local/bin/$name" "$root"/usr/local/lib/libstdc++.so.*.*
   ldd "$packages/bin/$name" | grep -oP '\s\K/lib\S+' | xargs cp -L --parents -t "$root"
   cp -L --parents /lib/*-gnu/lib{rt.so.1,util.so.1,resolv.so.2} "$root"
 }
@@ -46,8 +47,10 @@ make_node() {
 }
 
 make_python() {
-  add_conda_packages
+  add_conda_packages 'libpython*.so*' {lib,}{tcl,tk}8'*' pip idlelib ensurepip gis '*.po'
   cp -r --parents /usr/share/zoneinfo/{UTC,Etc} "$root"
+  # The official image's pip compiles what it installs. Otherwise each start would.
+  chroot "$root" /usr/local/bin/python3 -m compileall -qq -x '/(tests?|locale|config-.*)/' /usr/local/lib/python3.13
   # Scripts name the folder in which they were installed.
   sed -i '1s|^#!.*|#!/usr/local/bin/python3|' "$root"/usr/local/bin/{gunicorn,django-admin}
   put_program pip

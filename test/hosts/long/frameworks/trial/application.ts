@@ -86,6 +86,7 @@ export class Application implements AsyncDisposable {
       assert(application.#read('compose.yaml').trimEnd().split('\n').length <= COMPOSE_LINES_MAX)
       return application
     } catch (error) {
+      if (IS_DRAFT) console.log((await reader.run('shoal compose logs --tail 40')).stdout)
       await dispose(application)
       throw error
     }

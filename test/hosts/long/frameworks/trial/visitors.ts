@@ -27,6 +27,7 @@ export class Tally {
 
   note(faults: string[], text: string): void {
     faults.push(`${new Date().toISOString()} ${this.phase}: ${text.split('\n').slice(0, 3).join(' ').slice(0, 300)}`)
+    if (process.env['DRAFT'] === '1') console.log(faults.at(-1))
   }
 
   /** A failure is counted, and the visitor goes on. */

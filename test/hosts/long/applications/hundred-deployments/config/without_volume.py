@@ -1,0 +1,3 @@
+from .production import *
+
+STORAGES["default"] = {"BACKEND": "notes.storage.DatabaseStorage"}

@@ -1,1 +1,0 @@
-alter table notes add color text;
