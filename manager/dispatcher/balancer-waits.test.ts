@@ -30,21 +30,22 @@ async function setUp(states: readonly NodeStatus['state'][], lagMs = 0) {
     lagMs: () => lagMs,
     tableOf: () => shared,
   })
-  const sendTable = (revision: number, ready: boolean | undefined): void => {
+  const sendTable = (revision: number, ready: boolean | undefined, assets?: string): void => {
     const { nodeAddress: _, ...table } = make('NetworkTable', {
       networkId: 'net',
       revision,
+      ingress: true,
       nodes: ids.map(nodeId => ({ nodeId, address: '10.0.1.2', dataAddress: '192.168.0.1' })),
-      endpoints: ready === undefined ? [] : [{ taskId: 't1', ready }],
+      endpoints: ready === undefined ? [] : [{ taskId: 't1', ready, assets }],
     })
     shared = table
     waits.tablesChanged()
   }
   const confirm = (nodeId: string, revision: number, isAtOnce = true): void =>
     waits.confirm(nodeId, [{ networkId: 'net', revision }], isAtOnce)
-  const until = (isWithdrawn: boolean) => {
+  const until = (isWithdrawn: boolean, assets?: string) => {
     const seen: { silent?: readonly string[] } = {}
-    const done = waits.until(TASK, isWithdrawn, new AbortController().signal).then(silent => {
+    const done = waits.until(TASK, isWithdrawn, new AbortController().signal, assets).then(silent => {
       seen.silent = silent
     })
     return { seen, done }
@@ -88,6 +89,18 @@ test('a task counts as reachable once each node has confirmed its address, at on
   await first.done
   confirm('a', 5, false)
   await until(false).done
+})
+
+test('a task with assets counts as reachable once each node has confirmed a table that names them', async () => {
+  const { clock, sendTable, confirm, until } = await setUp(['ready'])
+  sendTable(5, false)
+  confirm('a', 5)
+  const { seen, done } = until(false, 'digest')
+  sendTable(6, false, 'digest')
+  await clock.advance(0)
+  assert.deepEqual(seen, {})
+  confirm('a', 6)
+  await done
 })
 
 test('a node that did not confirm in time delays no other task until it has caught up', async () => {

@@ -1,8 +1,10 @@
-/** Finds the services that an older version cannot start. After a downgrade, they would die at their next restart. */
+/** Finds the services that an older version cannot start or route to, so that a downgrade would end in an outage. */
 import { createReadStream } from 'node:fs'
 import type { ContainerSpec } from '../api/engine/swarm-json.ts'
 import { versionSupports, type Ability } from '../api/swarm/capability.ts'
 import { ownerIn } from '../api/swarm/host/sidecars.ts'
+import { ASSETS_LABEL } from '../api/swarm/http/own-assets.ts'
+import type { Labels } from '../api/swarm/labels/label-values.ts'
 import { variableOfJson } from '../api/swarm/secret-variables.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import type { Family } from '../base/host-needs.ts'
@@ -13,7 +15,9 @@ import { withArguments } from './ssh/with-arguments.ts'
 interface Need {
   /** An ability of the first version that has it. */
   readonly ability: Ability
-  readonly isUsedBy: (container: ContainerSpec) => boolean
+  readonly isUsedBy: (container: ContainerSpec, labels: Labels) => boolean
+  /** The ingress needs it, on any node. Otherwise only the service's tasks do. */
+  readonly isOfRoutes?: boolean
   readonly what: string
   readonly remedy: string
 }
@@ -37,6 +41,13 @@ const NEEDS: readonly Need[] = [
     what: 'an empty entrypoint and no command',
     remedy: "Give it the image's command",
   },
+  {
+    ability: 'kept-assets',
+    isUsedBy: (_, labels) => ASSETS_LABEL in labels,
+    isOfRoutes: true,
+    what: `the label ${ASSETS_LABEL}`,
+    remedy: 'Remove the label, or assets from its x-shoal-http',
+  },
 ]
 
 export interface VersionChange {
@@ -49,7 +60,9 @@ export interface VersionChange {
 /** A sentence for each service that the changes would break. A manager may lead, and so concerns all services. */
 export async function downgradeProblems(api: ApiClient, changes: readonly VersionChange[]): Promise<readonly string[]> {
   const uses = (await api.get('/services')).flatMap(service =>
-    NEEDS.filter(({ isUsedBy }) => isUsedBy(service.Spec?.TaskTemplate?.ContainerSpec ?? {})).map(need => ({
+    NEEDS.filter(({ isUsedBy }) =>
+      isUsedBy(service.Spec?.TaskTemplate?.ContainerSpec ?? {}, service.Spec?.Labels ?? {}),
+    ).map(need => ({
       service,
       need,
     })),
@@ -62,10 +75,11 @@ export async function downgradeProblems(api: ApiClient, changes: readonly Versio
     const isManager = nodes.some(({ ID, Spec }) => ID === nodeId && Spec?.Role === 'manager')
     for (const { service, need } of uses) {
       const runsThere = tasks.some(({ ServiceID, NodeID }) => ServiceID === service.ID && NodeID === nodeId)
-      if (!(isManager || runsThere) || !versionSupports(from, need.ability)) continue
+      if (!(isManager || runsThere || need.isOfRoutes) || !versionSupports(from, need.ability)) continue
       const version = await to()
+      const harm = need.isOfRoutes ? 'would not serve its routes' : 'could not start it again'
       if (!versionSupports(version, need.ability))
-        problems.add(`${service.Spec?.Name} has ${need.what}, so ${version} could not start it again. ${need.remedy}`)
+        problems.add(`${service.Spec?.Name} has ${need.what}, so ${version} ${harm}. ${need.remedy}`)
     }
   }
   return [...problems]

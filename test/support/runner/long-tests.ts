@@ -84,7 +84,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
       http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150
-      old-haproxy:60 up-addresses:240`,
+      old-haproxy:60 up-addresses:240 http-assets:170`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
   }),
   row('long/layer-sharing', {
