@@ -1,6 +1,7 @@
 /* `shoal-monitor --hold PROGRAM ARGUMENT...`: holds copies of the daemon's sockets, so that they stay open when the
  * daemon ends. It then becomes the program, which inherits them. Without a socket it just exits.
- * The daemon sends a descriptor's number as 4 bytes: with the descriptor to have it held, and without to have it closed. */
+ * The daemon sends a descriptor's number as 4 bytes: with the descriptor to have it held, without it to have it
+ * closed. */
 #define _GNU_SOURCE
 #include "monitor.h"
 #include <errno.h>

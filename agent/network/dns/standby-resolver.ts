@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { poll } from '../../../src/base/async/poll.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { RecordFiles } from '../../disk/record-files.ts'
@@ -59,7 +60,7 @@ export async function runStandbyResolver(deps: StandbyDeps, signal: AbortSignal)
     const upstreams = (): ReturnType<typeof upstreamsOf> => upstreamsOf(sandbox, hasExternalAccess, hostResolver)
     dns.serve(netns, { names: names.of(sandbox.container.id), upstreams }, sockets)
   }
-  while (ownResolvers(deps).length > 0) await clock.sleep(CHECK_INTERVAL_MS, signal)
+  await poll(() => ownResolvers(deps).length === 0, { clock, intervalMs: CHECK_INTERVAL_MS, signal })
 }
 
 /** The resolvers whose sockets this process has, without those of removed namespaces. */

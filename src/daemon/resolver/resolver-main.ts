@@ -11,18 +11,20 @@ import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { PinoLogger } from '../../platform/log/pino-logger.ts'
 
-const [execRoot = '', ...dnsUpstreams] = process.argv.slice(2)
-const [clock, stop] = [new SystemClock(), new AbortController()]
-process.on('SIGTERM', () => stop.abort())
-const logger = PinoLogger.create('warn')
-const sockets = new LinuxNetnsSockets(new NetworkLibc())
-const nft = { run: () => Promise.reject(new Error('the standby resolver changes no rules')) }
-const dns = new DnsServer({ kernel: { sockets, nft }, clock, random: new CryptoRandom(), logger })
-const hostResolver = (): HostResolver => readHostResolver(dnsUpstreams.length === 0 ? {} : { dnsUpstreams })
-try {
-  await runStandbyResolver({ dns, execRoot, pid: process.pid, hostResolver, clock, logger }, stop.signal)
-} catch (error) {
-  if (!stop.signal.aborted) throw error
+async function main([execRoot = '', ...dnsUpstreams]: readonly string[]): Promise<void> {
+  const [clock, logger, stop] = [new SystemClock(), PinoLogger.create('warn'), new AbortController()]
+  process.on('SIGTERM', () => stop.abort())
+  const sockets = new LinuxNetnsSockets(new NetworkLibc())
+  const nft = { run: () => Promise.reject(new Error('the standby resolver changes no rules')) }
+  await using dns = new DnsServer({ kernel: { sockets, nft }, clock, random: new CryptoRandom(), logger })
+  const hostResolver = (): HostResolver => readHostResolver(dnsUpstreams.length === 0 ? {} : { dnsUpstreams })
+  try {
+    await runStandbyResolver({ dns, execRoot, pid: process.pid, hostResolver, clock, logger }, stop.signal)
+  } catch (error) {
+    if (!stop.signal.aborted) throw error
+  }
 }
-await dns[Symbol.asyncDispose]()
+
+await main(process.argv.slice(2))
+// Queries to a dead upstream server would keep the process for seconds.
 process.exit(0)

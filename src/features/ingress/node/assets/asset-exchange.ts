@@ -52,9 +52,9 @@ export class AssetPeer implements Disposable {
     const version = this.#store.version(id) ?? parseVersion(await this.#get(id, LIST_BYTES_MAX), id)
     const missing = version.files.filter(file => !this.#store.hasFile(file))
     await this.#client.forEach(missing, async ({ digest, bytes }) => {
-      if ((await this.#store.putFile(await this.#get(digest, bytes))).digest !== digest) throw notSent(digest)
+      if (this.#store.putFile(await this.#get(digest, bytes)).digest !== digest) throw notSent(digest)
     })
-    await this.#store.add(serviceId, version, retiredAtMs)
+    this.#store.add(serviceId, version, retiredAtMs)
   }
 
   /** Fetches the newest earlier versions that this node has missed, because it is new or was away. */

@@ -15,7 +15,7 @@ import { IngressCache } from '../proxy/ingress-state.ts'
 import type { AssetKeeper, RoutedService } from './asset-keeper.ts'
 import type { AssetStore } from './asset-store.ts'
 
-/** How long a task that joins others waits for its files to be collected. It then serves, and the collection goes on. */
+/** How long a task that joins others waits for its files. It then serves, and the collection goes on. */
 const START_WAIT_MS = 10_000
 const COLLECT_TIMEOUT_MS = 120_000
 const BACKOFF = { baseMs: 500, maxMs: 600_000 }
@@ -150,7 +150,7 @@ export class AssetPublisher implements TaskAssets, Disposable {
       if (!isComplete) logger.warn('a service has more assets than the ingress keeps', { service })
       if (isNamed && version.files.length === 0)
         logger.warn(`a service serves no file of the folders in its label ${ASSETS_LABEL}`, { service })
-      return await store.add(serviceId, version, clock.nowMs())
+      return store.add(serviceId, version, clock.nowMs())
     })
   }
 }

@@ -1,5 +1,4 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../../../base/errors.ts'
 import { replaceFileSync } from '../../../../system/replace-file.ts'
@@ -46,7 +45,6 @@ export class AssetStore {
   readonly folder: string
   readonly #versions = new Map<string, AssetVersion>()
   #kept: readonly KeptVersion[] = []
-  #written = 0
 
   constructor(folder: string) {
     this.folder = folder
@@ -78,20 +76,19 @@ export class AssetStore {
     if (mkdirSync(this.folder, { recursive: true }) !== undefined) chmodSync(this.folder, 0o755)
   }
 
-  async putFile(content: Buffer): Promise<Pick<AssetFile, 'digest' | 'bytes'>> {
+  putFile(content: Buffer): Pick<AssetFile, 'digest' | 'bytes'> {
     const file = { digest: sha256Hex(content), bytes: content.length }
     if (this.hasFile(file)) return file
     this.createFolder()
-    const unfinished = join(this.folder, `${this.#written++}.new`)
-    await writeFile(unfinished, content)
-    chmodSync(unfinished, 0o644)
-    await rename(unfinished, join(this.folder, file.digest))
+    const path = join(this.folder, file.digest)
+    replaceFileSync(path, content, { sync: false })
+    chmodSync(path, 0o644)
     return file
   }
 
   /** Adds a version whose files are stored. @returns its id */
-  async add(serviceId: string, version: AssetVersion, retiredAtMs: number): Promise<string> {
-    const { digest: id } = await this.putFile(Buffer.from(JSON.stringify(version)))
+  add(serviceId: string, version: AssetVersion, retiredAtMs: number): string {
+    const { digest: id } = this.putFile(Buffer.from(JSON.stringify(version)))
     if (!this.#versions.has(id)) this.#versions.set(id, version)
     if (!this.#kept.some(each => each.serviceId === serviceId && each.id === id))
       this.replace([...this.#kept, { serviceId, id, retiredAtMs }])

@@ -62,7 +62,7 @@ test('a task that is not ready is asked again later', async t => {
 
 test('a version outlives the daemon, unless a power failure has cut one of its files short', async t => {
   const { version, store } = await collect(t, [folderWith('/app/dist', 'a.js')], (_, response) => response.end('code'))
-  const id = await store.add('web', version, 1)
+  const id = store.add('web', version, 1)
   assert.deepEqual(new AssetStore(store.folder).version(id), version)
   truncateSync(join(store.folder, version.files[0]?.digest ?? ''))
   assert.deepEqual(new AssetStore(store.folder).kept, [])

@@ -18,8 +18,10 @@ import type { FoundFolder } from './find-assets.ts'
 const WRONG_GUESSES_MAX = 24
 const GUESSES_PER_FOLDER_MAX = 8
 /** The response headers that are served with a kept file. Others describe one connection, visitor or moment. */
-const KEPT_HEADER =
-  /^(?:cache-control|vary|content-(?:type|security-policy)|(?:access-control|cross-origin)-.*|x-content-type-options|timing-allow-origin|service-worker-allowed)$/
+const KEPT_HEADER = new RegExp(
+  '^(?:cache-control|vary|content-type|content-security-policy|access-control-.*|cross-origin-.*|' +
+    'x-content-type-options|timing-allow-origin|service-worker-allowed)$',
+)
 const HEADER_BYTES_MAX = 8_192
 /** Statuses with which a task says "not now". */
 const BUSY = [429, 502, 503, 504]
@@ -58,7 +60,7 @@ export async function collectAssets(
     })
     await client.forEach(fitting, async ({ path, bytes }) => {
       const content = await fetchFile(client, path, bytes)
-      if (content !== undefined) files.push({ port: source.port, path, ...(await store.putFile(content)) })
+      if (content !== undefined) files.push({ port: source.port, path, ...store.putFile(content) })
     })
   }
   const served = new Set(files.map(({ path }) => path.slice(path.lastIndexOf('/') + 1)))
