@@ -19,10 +19,15 @@ const pagesIn = (folder: string): readonly string[] =>
     .filter(name => name.endsWith('.md'))
     .map(name => `${folder}/${name}`)
 const WORDS_MAX = 27_500
+/** A reader needs one of these pages, so each has a limit of its own. */
+const FRAMEWORK_PAGES = pagesIn('docs/guide/frameworks')
+const FRAMEWORK_WORDS_MAX = 600
 const NOT_RUN = /^<!-- Not run by the tests: .*because.* -->$/m
-const ALL_PAGES = ['docs/guide', 'docs/reference', 'docs/architecture'].flatMap(pagesIn)
+const ALL_PAGES = ['docs/guide', 'docs/guide/frameworks', 'docs/reference', 'docs/architecture'].flatMap(pagesIn)
 /** The page about formats is for developers too, and names the commit of each. */
-const PAGES = [...pagesIn('docs/guide'), ...pagesIn('docs/reference')].filter(path => !path.endsWith('/formats.md'))
+const PAGES = [...pagesIn('docs/guide'), ...FRAMEWORK_PAGES, ...pagesIn('docs/reference')].filter(
+  path => !path.endsWith('/formats.md'),
+)
 
 test('users are not sent to architecture pages, source files, decisions or commits', () => {
   const internal = /\.\.\/architecture\/|`(src|agent|manager|test)\/|\bD-\d+|\bolder builds?\b|\bcommit [0-9a-f]{7}/g
@@ -36,6 +41,18 @@ test('the guide is short enough to read', () => {
   const prose = ['docs/index.md', ...pagesIn('docs/guide')]
   const words = prose.flatMap(path => readFileSync(path, 'utf8').match(/\S+/g) ?? []).length
   assert.ok(words <= WORDS_MAX, `it has ${words} words`)
+})
+
+test("each framework's page is short, has a test, and says what that leaves out", () => {
+  for (const path of FRAMEWORK_PAGES) {
+    const words = read(path).match(/\S+/g)?.length ?? 0
+    assert.ok(words <= FRAMEWORK_WORDS_MAX, `${path} has ${words} words`)
+    assert.ok(
+      LONG_TESTS.some(({ file }) => file.endsWith(`/frameworks/${basename(path, '.md')}.test.ts`)),
+      path,
+    )
+    assert.match(readFileSync(path, 'utf8'), NOT_RUN, path)
+  }
 })
 
 test('each page is in the table of contents', () => {

@@ -46,7 +46,8 @@ export function chooseLongTests(
 /** A changed guide page counts as an edit of the test that follows it, and each page as one of the site's test. */
 function withPageTest(path: string): readonly string[] {
   if (!path.startsWith('docs/')) return [path]
-  return [path, ...['site', basename(path, '.md')].map(name => `test/hosts/long/manual/${name}.test.ts`)]
+  const folder = path.startsWith('docs/guide/frameworks/') ? 'frameworks' : 'manual'
+  return [path, ...['manual/site', `${folder}/${basename(path, '.md')}`].map(name => `test/hosts/long/${name}.test.ts`)]
 }
 
 /**

@@ -49,7 +49,9 @@ test('no visitor notices an upgrade, 100 deployments, killed daemons and a drain
   await untouched.showChart(1)
   await visitors.finish()
   const keptBytes = await Promise.all(
-    HOSTS.map(async host => parseInt(await succeed('du', '-sB1', join(reader.lab.folder, `h${host}/data/http-assets`)))),
+    HOSTS.map(async host =>
+      parseInt(await succeed('du', '-sB1', join(reader.lab.folder, `h${host}/data/http-assets`))),
+    ),
   )
   context.diagnostic(`${visitors.tally.summary()}; the nodes keep ${keptBytes.join(', ')} bytes of assets`)
   visitors.tally.assertFaultless()
