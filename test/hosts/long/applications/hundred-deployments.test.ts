@@ -1,6 +1,6 @@
 /** Django is the quickest to build. DEPLOYMENTS=N shortens the test. */
 import assert from 'node:assert/strict'
-import { cpSync } from 'node:fs'
+import { cpSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -27,6 +27,10 @@ test('no visitor notices an upgrade, 100 deployments, killed daemons and a drain
     prepare: ({ folder }) => cpSync('test/hosts/long/applications/hundred-deployments', folder, { recursive: true }),
   })
   const { reader } = application
+  // Only the first version has a migration, and the step would slow each deployment down.
+  const file = readFileSync(join(reader.folder, 'compose.yaml'), 'utf8')
+  reader.save('compose.yaml', file.replace(/ +pre_start:\n.*\n/, ''))
+  await application.shoal('up --prune --yes')
   await using visitors = new Visitors()
   await visitors.arrive(reader.lab, HOSTS, ROUND_PAUSE_MS)
   const untouched = await visitors.openTab()

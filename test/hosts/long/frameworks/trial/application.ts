@@ -5,6 +5,7 @@ import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { dispose } from '../../../../support/dispose.ts'
 import { follow, readPage } from '../../manual/reader/follow.ts'
+import { readSteps } from '../../manual/reader/page.ts'
 import { Reader } from '../../manual/reader/reader.ts'
 import { cached, importStandIn, packagesOf, standInFolder, succeed, type ImageName } from '../images/images.ts'
 
@@ -71,6 +72,8 @@ export class Application implements AsyncDisposable {
     { build, prepare }: { readonly build?: string; readonly prepare?: (reader: Reader) => void } = {},
   ): Promise<Application> {
     const page = readPage(framework.name, 'docs/guide/frameworks')
+    const lines = readSteps(page).flatMap(step => (step.kind === 'command' ? step.line : []))
+    const generated = await framework.generate(lines.find(line => line.includes(framework.generator)) ?? '')
     const reader = await Reader.start(labName, page, {
       hosts: HOSTS.length,
       managers: HOSTS.length,
@@ -80,7 +83,7 @@ export class Application implements AsyncDisposable {
     const application = new Application(framework, reader)
     try {
       await follow(page, reader, {
-        instead: { [framework.generator]: async ({ line }) => application.#generate(line) },
+        instead: { [framework.generator]: async () => application.#furnishProject(generated) },
         before: { 'shoal up': async () => application.#importBaseImages().then(() => prepare?.(reader)) },
       })
       assert(application.#read('compose.yaml').trimEnd().split('\n').length <= COMPOSE_LINES_MAX)
@@ -117,9 +120,9 @@ export class Application implements AsyncDisposable {
     await dispose(this.reader)
   }
 
-  async #generate(line: string): Promise<string> {
+  /** @returns what the page shows as the generator's output */
+  #furnishProject(generated: string): string {
     const { reader } = this
-    const generated = await this.#framework.generate(line)
     cpSync(join(generated, 'shop'), reader.folder, { recursive: true })
     this.#addFiles('app')
     if (existsSync(join(generated, 'node_modules.tar'))) {
