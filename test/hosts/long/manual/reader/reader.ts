@@ -22,7 +22,8 @@ const OUTSIDE_NAME = /^(registry|git|hooks|nfs|mail|login)\./
 const REGISTRY = 'registry.example.com'
 /** Made of Debian's packages, since the lab reaches no public registry. */
 const IMAGES = { python: 'python:3.13-slim', postgres: 'postgres:17' }
-const COMMAND_MS = 240_000
+/** The first build of a framework takes minutes on a busy machine. */
+const COMMAND_MS = 600_000
 
 export interface Setting {
   /** Of the page. Default: docs/guide. */
