@@ -37,7 +37,7 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
   const { execRoot, dataRoot } = deps.config()
   const store = new AssetStore(join(dataRoot, 'http-assets'))
   const keeper = new AssetKeeper({ ...deps, ...ingressPaths(execRoot), store, refreshProxy: () => proxy.refresh() })
-  const assets = new AssetPublisher({ keeper, store, clock, logger })
+  const assets = new AssetPublisher({ keeper, store, containers: deps.engine.containers, clock, logger })
   const proxy: ProxyController = createProxyController(execRoot, deps, () => keeper.answers)
   const challenges = new ChallengeServer({ clock })
   const tunnel = new DashboardTunnel({ dialer, managers, clock, logger })
@@ -50,7 +50,7 @@ export function createAgentIngress(deps: AgentDeps, managers: () => readonly str
       deps.engine.networks.hostProblem?.() ?? (deps.config().iptables ? portProblem(clock, signal) : undefined),
   })
   return {
-    proxy: withDnsChallenges(listener.observe(deps.ingress.observe(proxy)), challenges),
+    proxy: withDnsChallenges(listener.observe(keeper.observe(deps.ingress.observe(proxy))), challenges),
     assets,
     ports: portProbe({ ...deps, ...ingressPaths(execRoot) }),
     describe: () => ({ httpProblem: proxy.problem, httpFaults: [...proxy.faults, ...challenges.faults] }),

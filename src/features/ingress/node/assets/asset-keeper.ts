@@ -1,5 +1,6 @@
 import type { Server } from 'node:http'
 import { Socket } from 'node:net'
+import type { IngressProxy } from '../../../../../agent/exec/feature-hooks.ts'
 import type { NetnsSockets } from '../../../../../agent/kernel/dns-sockets.ts'
 import type { NetworkEndpoint, NetworkService, NetworkTable } from '../../../../api/generated/dispatcher.ts'
 import { readAssetSettings, type AssetSettings } from '../../../../api/swarm/http/own-assets.ts'
@@ -78,6 +79,10 @@ export class AssetKeeper implements AsyncDisposable {
     return { folder: this.#deps.store.folder, services: this.#answers }
   }
 
+  get networkId(): string | undefined {
+    return this.#table?.networkId
+  }
+
   /** Undefined for a service without routes, or whose label turns this off. */
   service(id: string): RoutedService | undefined {
     return this.#services.get(id)
@@ -104,6 +109,19 @@ export class AssetKeeper implements AsyncDisposable {
         if (!ready) awaited.push(fetched)
       }
     await Promise.all([this.#listen(), ...awaited])
+  }
+
+  /** Wraps the proxy, to delete all copies when the node leaves the ingress network. */
+  observe(proxy: IngressProxy): IngressProxy {
+    return {
+      apply: (table, secrets) => proxy.apply(table, secrets),
+      stop: async networkId => {
+        await proxy.stop(networkId)
+        if (this.#table === undefined || networkId !== this.#table.networkId) return
+        await this.follow({ ...this.#table, services: [], endpoints: [] })
+        await this.#refresh()
+      },
+    }
   }
 
   /** Runs work that adds versions to the store, and then lets the proxy and other nodes have them. */

@@ -1,3 +1,4 @@
+import type { Engine } from '../../../../../agent/engine/engine.ts'
 import type { TaskAssets } from '../../../../../agent/exec/feature-hooks.ts'
 import type { ContainerInspectResponse } from '../../../../api/engine/engine-json.ts'
 import type { NetworkTable } from '../../../../api/generated/dispatcher.ts'
@@ -7,6 +8,7 @@ import { ASSETS_LABEL } from '../../../../api/swarm/http/own-assets.ts'
 import { abortable } from '../../../../base/async/abort.ts'
 import { delayAfter } from '../../../../base/async/backoff.ts'
 import type { Clock } from '../../../../base/clock.ts'
+import { withoutMask } from '../../../../base/ip-address.ts'
 import type { Logger } from '../../../../base/logger.ts'
 import { Deadline } from '../../../../daemon/task-access/deadline.ts'
 import { sha256Hex } from '../../../../system/sha256.ts'
@@ -23,6 +25,7 @@ const BACKOFF = { baseMs: 500, maxMs: 600_000 }
 interface AssetPublisherDeps {
   readonly keeper: AssetKeeper
   readonly store: AssetStore
+  readonly containers: Pick<Engine['containers'], 'inspect'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -98,17 +101,18 @@ export class AssetPublisher implements TaskAssets, Disposable {
     this.#stopped.abort()
   }
 
-  #jobOf({ id, serviceId, spec }: Task, { Image }: ContainerInspectResponse): Job | undefined {
-    const routed = this.#deps.keeper.service(serviceId)
-    const endpoint = routed?.endpoints.find(({ taskId }) => taskId === id)
+  #jobOf({ serviceId, spec, networks }: Task, { Image }: ContainerInspectResponse): Job | undefined {
+    const { keeper } = this.#deps
+    const routed = keeper.service(serviceId)
+    // The task's own address, since it may start before the table that lists it has arrived.
+    const attachment = networks.find(({ networkId }) => networkId === keeper.networkId)
     const read = routed && this.#cache.routesOf(routed.service)
-    if (routed === undefined || endpoint === undefined || typeof read !== 'object') return undefined
+    if (routed === undefined || attachment === undefined || typeof read !== 'object') return undefined
     const routes = routePerPort(read.routes)
+    if (routes.length === 0) return undefined
     const asked = routes.map(({ host, path, port, protocol }) => [host, path, port, protocol])
     const key = sha256Hex(JSON.stringify([Image, spec, asked, routed.folders]))
-    return routes.length === 0
-      ? undefined
-      : { key, routed, routes, address: endpoint.address || (endpoint.address6 ?? '') }
+    return { key, routed, routes, address: withoutMask(attachment.addresses[0] ?? attachment.address6 ?? '') }
   }
 
   async #collect(job: Job, container: ContainerInspectResponse): Promise<string | undefined> {
@@ -129,7 +133,7 @@ export class AssetPublisher implements TaskAssets, Disposable {
   }
 
   async #collectAnew({ routed, routes, address }: Job, container: ContainerInspectResponse) {
-    const { keeper, store, clock, logger } = this.#deps
+    const { keeper, store, containers, clock, logger } = this.#deps
     const { name: service, serviceId } = routed.service
     using deadline = new Deadline(clock, COLLECT_TIMEOUT_MS, this.#stopped.signal)
     const { signal } = deadline
@@ -140,7 +144,7 @@ export class AssetPublisher implements TaskAssets, Disposable {
     const open = routes.filter((_, at) => isOpen[at]?.status === 'fulfilled')
     if (open.length === 0) throw (isOpen[0] as PromiseRejectedResult).reason
     const { findAssets } = await import('./find-assets.ts')
-    const found = await findAssets(container, routed.folders, signal)
+    const found = await findAssets(await containers.inspect(container.Id ?? ''), routed.folders, signal)
     const isNamed = routed.folders.length > 0
     if (found.length === 0 && !isNamed) return undefined
     const { collectAssets } = await import('./collect-assets.ts')

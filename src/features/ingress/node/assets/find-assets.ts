@@ -6,6 +6,8 @@ import { hashedNames, isAsset, type WebRoot } from './asset-names.ts'
 
 /** The search goes by depth, so a large image loses only its deepest folders. */
 const SEARCHED_FOLDERS_MAX = 3_000
+/** More than a version may have, since some of them will be private. */
+const FOUND_FILES_MAX = 20_000
 const SYSTEM_FOLDER = new RegExp(
   '^/(?:proc|sys|dev|run|boot|etc|var/(?:lib|log)|(?:usr/(?:local/)?)?(?:s?bin|lib\\w*|include|bundle|go)|' +
     'usr/(?:local/)?share/(?:doc|man|locale|i18n|zoneinfo|perl\\w*|terminfo|ca-certificates))$',
@@ -43,10 +45,14 @@ export async function findAssets(
   const isSearch = named.length === 0
   const places: Place[] = isSearch ? [{ path: '' }] : named.map(placeOf)
   const found: FoundFolder[] = []
+  let room = FOUND_FILES_MAX
   for (const [at, { path, root }] of places.entries()) {
     signal.throwIfAborted()
-    if (at >= SEARCHED_FOLDERS_MAX) break
-    const listed = await listFolder(tree, path, names => (isSearch ? hashedNames(path, names) : names.filter(isAsset)))
+    if (at >= SEARCHED_FOLDERS_MAX || room === 0) break
+    const listed = await listFolder(tree, path, names =>
+      (isSearch ? hashedNames(path, names) : names.filter(isAsset)).slice(0, room),
+    )
+    room -= listed.files.length
     if (listed.files.length > 0) found.push({ path, files: listed.files, root })
     for (const inner of listed.folders.map(name => `${path}/${name}`))
       if (!mounted.has(inner) && !(isSearch && isSkipped(inner))) places.push({ path: inner, root })
