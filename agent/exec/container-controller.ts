@@ -32,7 +32,7 @@ import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit } from './task-exit.ts'
 import { taskSecrets, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
 import { NO_WORK, type Watched, type WorkProbes } from './work-watch.ts'
-import type { TaskAssets, VolumeGate } from './feature-hooks.ts'
+import type { AssetReport, TaskAssets, VolumeGate } from './feature-hooks.ts'
 import type { StartLimiter } from '../engine/start-limiter.ts'
 
 /** Drain time: open connections may finish, and DNS answers with the address expire. */
@@ -486,7 +486,14 @@ export class ContainerController implements Controller {
 
   #reportAssets(container: ContainerInspectResponse, clients: TaskClients): Disposable {
     const ended = new AbortController()
-    const report = async (assets: string | undefined): Promise<void> => clients.reportStart?.({ assets })
+    let lastWarning: string | undefined
+    const report = async ({ assets, warning }: AssetReport): Promise<void> => {
+      const other = anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning
+      // A restarted daemon has forgotten the volumes' warning, so the status keeps it unless there is a change.
+      const isChanged = warning !== lastWarning
+      lastWarning = warning
+      await clients.reportStart?.({ assets, ...(isChanged && { warning: other ?? warning }) })
+    }
     if (this.#hasClients())
       this.#around.assets?.whileRunning(this.#task, container, report, ended.signal).catch((err: unknown) => {
         if (!ended.signal.aborted) this.#around.logger.warn('cannot report the assets of a task', { err })

@@ -52,7 +52,7 @@ export interface TaskClients {
 }
 
 export type StartReport = Partial<
-  Pick<TaskStatus, 'healthOutput' | 'initializing' | 'isOpening' | 'assets' | 'message' | 'err'>
+  Pick<TaskStatus, 'healthOutput' | 'initializing' | 'isOpening' | 'assets' | 'warning' | 'message' | 'err'>
 >
 
 export interface Observation {

@@ -1,6 +1,6 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
-import type { Secret, Task } from '../../src/api/generated/objects.ts'
+import type { Secret, Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 
 /** The HTTP ingress of this host. */
@@ -11,20 +11,23 @@ export interface IngressProxy {
   stop(networkId?: string): Promise<void>
 }
 
+/** For a task's status: the id of its assets, if it has any, and what is wrong with its label. */
+export type AssetReport = Pick<TaskStatus, 'assets' | 'warning'>
+
 /** The scripts, styles and images of tasks, which the HTTP ingress keeps across deployments. */
 export interface TaskAssets {
   /**
    * Takes a table of the ingress network, before the proxy does. Resolves when the proxy has the assets of starting
-   * tasks, or after a few seconds. Never rejects.
+   * tasks, or after some seconds. Never rejects.
    */
   follow(table: NetworkTable): Promise<void>
   /** Collects the assets of a task that is about to serve beside others. @returns their id, for the task's status */
   beforeServing(task: Task, container: ContainerInspectResponse, signal: AbortSignal): Promise<string | undefined>
-  /** Reports the id of a running task's assets, and again when its labels change them. Ends only by the signal. */
+  /** Reports a running task's assets, and again when its labels change them. Ends only by the signal. */
   whileRunning(
     task: Task,
     container: ContainerInspectResponse,
-    report: (id: string | undefined) => Promise<void>,
+    report: (outcome: AssetReport) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void>
 }

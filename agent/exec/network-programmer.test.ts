@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { make } from '../../src/api/codec/codec.ts'
+import { createLatch } from '../../src/base/async/latch.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { until } from '../../test/support/until.ts'
@@ -111,4 +112,30 @@ test('a network that keeps failing is tried at growing intervals, however many t
   assert.equal(attempts, 10)
   await clock.advance(60_000)
   assert.equal(attempts, 14)
+})
+
+test("a table is confirmed once a starting task's assets are here, and later tables do not wait for them", async () => {
+  const [applied, served] = [new Map<string, number>(), [] as number[]]
+  const fetches = new Map([5, 6].map(revision => [revision, createLatch()]))
+  await using programmer = new NetworkProgrammer({
+    engine: {
+      applyOverlay: async ({ networkId, revision }) => void applied.set(networkId, revision),
+      removeOverlay: async () => {},
+      overlayRevisions: () => applied,
+    },
+    proxy: { apply: async ({ revision }) => void served.push(revision), stop: async () => {} },
+    assets: { follow: async ({ revision }) => fetches.get(revision)?.opened },
+    clock: new FakeClock(),
+    logger: new MemoryLogger(),
+  })
+  for (const revision of fetches.keys()) {
+    programmer.put(make('NetworkTable', { networkId: 'mesh', ingress: true, httpIngress: {}, revision }))
+    await until(() => served.includes(revision))
+  }
+  assert.equal(programmer.revisions().get('mesh'), 0)
+  for (const revision of [6, 5]) {
+    fetches.get(revision)?.open()
+    await setImmediate()
+    assert.equal(programmer.revisions().get('mesh'), 6)
+  }
 })

@@ -39,6 +39,8 @@ export class NetworkProgrammer implements AsyncDisposable {
   readonly #unserved = new WorkQueue<string>()
   /** The ingress network, and the revision that the proxy serves. */
   #served: { readonly networkId: string; readonly revision: number } | undefined
+  /** Counts the tables that the proxy got, since their confirmations may overtake each other. */
+  readonly #turns = { served: 0, confirmed: 0 }
   #isRouting = false
 
   constructor(options: {
@@ -167,7 +169,6 @@ export class NetworkProgrammer implements AsyncDisposable {
       if (table.httpIngress === undefined) await this.#proxy?.stop()
       else await this.#proxy?.apply(table, this.#secrets)
       this.#isRouting = table.httpIngress !== undefined
-      if (fetched !== undefined) await fetched
       // Unless a newer table has failed meanwhile, or the network is to be removed.
       if (this.#wanted.get(table.networkId) === table && !this.#failures.has(table.networkId))
         this.#succeeded(table.networkId)
@@ -177,8 +178,16 @@ export class NetworkProgrammer implements AsyncDisposable {
       // The proxy may still route by its last table, so the managers must not take this one as applied.
       if (this.#isRouting) return
     }
-    this.#served = { networkId: table.networkId, revision: table.revision }
-    for (const watcher of this.#watchers) watcher()
+    const turn = ++this.#turns.served
+    const confirm = (): void => {
+      if (turn < this.#turns.confirmed || this.#served?.networkId !== table.networkId) return
+      this.#turns.confirmed = turn
+      this.#served = { networkId: table.networkId, revision: table.revision }
+      for (const watcher of this.#watchers) watcher()
+    }
+    // Only the confirmation waits for a starting task's assets. Later tables reach the proxy meanwhile.
+    if (fetched === undefined) confirm()
+    else void fetched.then(confirm)
   }
 
   #retry(networkId: string): void {

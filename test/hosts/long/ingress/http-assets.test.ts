@@ -7,10 +7,12 @@ import { LabProject } from '../../../support/lab-project.ts'
 import { Lab } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
 
-const WAIT_MS = 60_000
+const WAIT_MS = 120_000
 const HASHES = ['B3kd9Xq1', 'C7mz2Lp4', 'Dq8_r-5T', 'E1vv0Wk9']
 /** A single-page application: busybox sends the index for unknown paths. `/members` needs a login. */
 const SERVER_CONFIG = 'E404:/site/index.html\n/members:ada:secret\n'
+/** As many files as a large application has. They are sorted before the script that visitors ask for. */
+const PARTS = 200
 const LARGE = 'x'.repeat(3_000_000)
 
 let lab: Lab
@@ -24,6 +26,7 @@ function build(version: number, http: object = {}, config = SERVER_CONFIG): void
     '/../httpd.conf': config,
     [scriptOf(version)]: `version ${version}`,
     '/assets/vendor-Zz9Yy8Xx.js': LARGE,
+    ...Object.fromEntries(Array.from({ length: PARTS }, (_, at) => [`/assets/a${at}-${HASHES[version]}.js`, 'part'])),
     [`/assets/my logo+[é]-${HASHES[version]}.svg`]: `logo ${version}`,
     [`/members/area-${HASHES[version]}.js`]: `members ${version}`,
     ...(version === 0 && { '/assets/prices.js': 'prices', '/offer.html': 'offer', '/assets/big-F4gg7Hh2.js': LARGE }),
@@ -140,6 +143,15 @@ test('the label names a folder, whose files need no hash', async () => {
   build(3, { assets: '/site/assets' })
   await project.run('up')
   await assertEverywhere('/assets/prices.js', 'prices 200')
+})
+
+test('a folder without assets is named in the state of the tasks', async () => {
+  const hasWarning = async (): Promise<boolean> =>
+    (await project.run('service ps --no-trunc -f desired-state=running shop_web')).includes('have no scripts')
+  await project.run('service update --label-add shoal.http.assets=/missing shop_web')
+  await eventually('the warning', WAIT_MS, async () => (await hasWarning()) || undefined)
+  await project.run('service update --label-add shoal.http.assets=/site shop_web')
+  await eventually('no warning', WAIT_MS, async () => !(await hasWarning()) || undefined)
 })
 
 test('the files go when their time is over, and all copies when the label turns this off', async () => {

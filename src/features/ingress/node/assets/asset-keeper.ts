@@ -20,7 +20,7 @@ import type { AssetStore } from './asset-store.ts'
 /** On the nodes' addresses in the ingress network, so no firewall of a host needs to know it. */
 const ASSET_PORT = 7481
 /** How long a node delays the confirmation of a table for the files of a starting task. */
-const FETCH_WAIT_MS = 3_000
+const FETCH_WAIT_MS = 15_000
 const REFRESH_DELAY_MS = 5_000
 const FETCH_TIMEOUT_MS = 120_000
 const FETCH_BACKOFF = { baseMs: 500, maxMs: 600_000 }
@@ -51,10 +51,12 @@ export class AssetKeeper implements AsyncDisposable {
   readonly tables: Wakeup
   readonly #deps: AssetKeeperDeps
   readonly #group: TaskGroup
-  /** Running fetches by service and version. Each promise resolves at the first outcome, or after FETCH_WAIT_MS. */
+  /** Running fetches by service and version. Each promise resolves when the proxy has the files, or after FETCH_WAIT_MS. */
   readonly #fetches = new Map<string, Promise<void>>()
   /** Versions that did not fit into the node's limits, and are not fetched again. */
   readonly #dropped = new Set<string>()
+  /** The services whose earlier versions another node has been asked for. */
+  readonly #caughtUp = new Set<string>()
   #table: NetworkTable | undefined
   #services: ReadonlyMap<string, RoutedService> = new Map()
   #answers = new Map<string, { readonly key: string; readonly lines: string }>()
@@ -102,11 +104,13 @@ export class AssetKeeper implements AsyncDisposable {
     this.#schedule()
     this.tables.wake()
     const awaited = []
+    for (const id of this.#caughtUp) if (!this.#services.has(id)) this.#caughtUp.delete(id)
     for (const [serviceId, { endpoints }] of table.httpIngress === undefined ? [] : this.#services)
-      for (const { assets, ready } of endpoints) {
-        if (assets === undefined || !this.#lacks(serviceId, assets)) continue
-        const fetched = this.#fetch(serviceId, assets)
-        if (!ready) awaited.push(fetched)
+      for (const assets of new Set(endpoints.flatMap(each => each.assets ?? []))) {
+        const isStarting = endpoints.some(each => each.assets === assets && !each.ready)
+        const lacks = this.#lacks(serviceId, assets)
+        const fetched = lacks || !this.#caughtUp.has(serviceId) ? this.#fetch(serviceId, assets) : undefined
+        if (lacks && isStarting) awaited.push(fetched)
       }
     await Promise.all([this.#listen(), ...awaited])
   }
@@ -226,13 +230,14 @@ export class AssetKeeper implements AsyncDisposable {
     const key = `${serviceId} ${id}`
     const running = this.#fetches.get(key)
     if (running !== undefined) return running
+    if (this.#sourcesOf(serviceId, id).length === 0) return Promise.resolve()
     let settle = (): void => {}
     const settled = new Promise<void>(resolve => (settle = resolve))
     const patience = clock.after(FETCH_WAIT_MS, settle)
     this.#fetches.set(key, settled)
     this.#group.run('fetch assets', async signal => {
       try {
-        for (let failures = 0; this.#lacks(serviceId, id); failures++) {
+        for (let failures = 0; this.#lacks(serviceId, id) || !this.#caughtUp.has(serviceId); failures++) {
           if (failures > 0) await clock.sleep(delayAfter(failures, FETCH_BACKOFF), signal)
           const sources = this.#sourcesOf(serviceId, id)
           const source = sources[failures % sources.length]
@@ -241,7 +246,6 @@ export class AssetKeeper implements AsyncDisposable {
             signal.throwIfAborted()
             logger.warn("cannot fetch a service's assets from another node, will try again", { source, err })
           })
-          settle()
         }
       } finally {
         patience.cancel()
@@ -257,9 +261,12 @@ export class AssetKeeper implements AsyncDisposable {
     const { AssetPeer } = await import('./asset-exchange.ts')
     using deadline = new Deadline(clock, FETCH_TIMEOUT_MS, outer)
     using peer = new AssetPeer(() => this.connect(source, ASSET_PORT), store, deadline.signal)
-    await this.adding(() => peer.fetchVersion(serviceId, id, clock.nowMs()))
+    // The node may have missed versions while it was cut off.
+    this.#caughtUp.delete(serviceId)
+    if (this.#lacks(serviceId, id)) await this.adding(() => peer.fetchVersion(serviceId, id, clock.nowMs()))
     onServed()
     await this.adding(() => peer.fetchEarlier(serviceId, clock.nowMs()))
+    this.#caughtUp.add(serviceId)
   }
 
   /** The addresses of the other nodes that run a task of the version. */

@@ -14,14 +14,20 @@ test('the names that people give do not', () => {
   const names = [
     ...['app.js', 'settings.js', 'html5shiv.js', 'bootstrap4.js', 'jquery.dataTables.min.js', 'myWidget.js'],
     ...['report-20240101.json', 'site-settings.css', 'user-profile.js', 'date-fns.js', 'icon-16x16.png'],
+    ...[
+      'passport-AB123456.jpg',
+      'prices-2024Q3v2.json',
+      'IMG_20240612123456.jpg',
+      '3f2a9c1e-7b1d-4c55-9a0e-5d2f8c7b6a10.png',
+    ],
     ...['index-B3kd9Xq1.js.map', 'offer-B3kd9Xq1.html', 'contract-3f2a9c1e.pdf'],
   ]
   assert.deepEqual(hashedNames('/app/public', names), [])
 })
 
 test('a hash that reads as a word counts beside others, and in a folder that holds one build', () => {
-  const names = ['index-B3kd9Xq1.js', 'page-qwertyui.js', 'settings.js']
-  assert.deepEqual(hashedNames('/app/dist/assets', names), names.slice(0, 2))
+  const names = ['index-B3kd9Xq1.js', 'page-qwertyui.js', 'logo-CwUf8xQ2.png', 'settings.js', 'shot-20240612.png']
+  assert.deepEqual(hashedNames('/app/dist/assets', names), names.slice(0, 3))
   assert.deepEqual(hashedNames('/app/.next/static/x', ['_buildManifest.js']), ['_buildManifest.js'])
 })
 

@@ -3,8 +3,11 @@
 const SCRIPT_OR_STYLE = /\.(?:m?js|css)$/
 /** No HTML and no source maps: a page does not load them, and they may have been removed on purpose. */
 const ASSET = /\.(?:m?js|css|wasm|json|woff2?|ttf|otf|eot|svg|png|jpe?g|gif|webp|avif|ico)$/i
-/** webpack, Django, Sprockets and Propshaft. Digits alone may be a date, unless there are many. */
-const HEX_HASH = /(?:^|[.~_-])(?:(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{8,}|[\da-f]{12,})[.~_-]/
+const FONT = /\.(?:woff2?|ttf|otf|eot)$/i
+/** webpack, Django, Sprockets and Propshaft. Digits alone may be a date, unless they have Django's form. */
+const HEX_HASH = /(?:^|[.~_-])(?:(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{8,}[.~_-]|(?<=\.)[\da-f]{12}\.)/
+/** Applications name their users' files so. */
+const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-/
 /** Vite, Rollup and esbuild: eight letters of Base64 or Base32 before the extension. */
 const SHORT_HASH = /(?:^|[.-])([\w-]{8})\.\w+$/
 /** As in `settings`, `html5shiv`, `myWidget` or `v20240101`. */
@@ -35,14 +38,15 @@ export function isScriptOrStyle(name: string): boolean {
 export function hashedNames(folder: string, names: readonly string[]): readonly string[] {
   const assets = names.filter(isAsset)
   if (BUILD_FOLDER.test(folder)) return assets
-  // A random hash sometimes reads as a word. It is recognised by its neighbours.
-  const hasShortHashes = assets.some(name => !HEX_HASH.test(name) && !WORDS.test(SHORT_HASH.exec(name)?.[1] ?? ''))
-  return assets.filter(name => HEX_HASH.test(name) || (hasShortHashes && isShortHashed(name)))
-}
-
-function isShortHashed(name: string): boolean {
-  const hash = SHORT_HASH.exec(name)?.[1]
-  return hash !== undefined && (!WORDS.test(hash) || !name.startsWith(hash))
+  const isRandom = (name: string): boolean => !HEX_HASH.test(name) && !WORDS.test(SHORT_HASH.exec(name)?.[1] ?? '')
+  const isBundle = assets.some(name => isScriptOrStyle(name) && isRandom(name))
+  return assets.filter(name => {
+    if (HEX_HASH.test(name)) return !UUID.test(name)
+    // A random hash sometimes reads as a word. It is recognised by its neighbours.
+    if (isBundle) return isRandom(name) || /.-(?!\d{8})[\w-]{8}\.\w+$/.test(name)
+    // Elsewhere such a name may be `passport-AB123456.jpg`. Angular has its images in `media`.
+    return isRandom(name) && (FONT.test(name) || /\/(?:browser|html)\/media$/.test(folder))
+  })
 }
 
 /**

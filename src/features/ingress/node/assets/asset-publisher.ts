@@ -1,5 +1,5 @@
 import type { Engine } from '../../../../../agent/engine/engine.ts'
-import type { TaskAssets } from '../../../../../agent/exec/feature-hooks.ts'
+import type { AssetReport, TaskAssets } from '../../../../../agent/exec/feature-hooks.ts'
 import type { ContainerInspectResponse } from '../../../../api/engine/engine-json.ts'
 import type { NetworkTable } from '../../../../api/generated/dispatcher.ts'
 import type { Task } from '../../../../api/generated/objects.ts'
@@ -18,9 +18,13 @@ import type { AssetKeeper, RoutedService } from './asset-keeper.ts'
 import type { AssetStore } from './asset-store.ts'
 
 /** How long a task that joins others waits for its files. It then serves, and the collection goes on. */
-const START_WAIT_MS = 10_000
-const COLLECT_TIMEOUT_MS = 120_000
+const START_WAIT_MS = 30_000
+const COLLECT_TIMEOUT_MS = 600_000
+/** A task may need some time until it listens. */
+const QUIET_FAILURES = 7
 const BACKOFF = { baseMs: 500, maxMs: 600_000 }
+const NO_FILES = `the folders in its label ${ASSETS_LABEL} have no scripts, styles, fonts or images`
+const NONE_SERVED = `it serves no file of the folders in its label ${ASSETS_LABEL}; name their URL, as in /app/files=/cdn`
 
 interface AssetPublisherDeps {
   readonly keeper: AssetKeeper
@@ -44,8 +48,8 @@ export class AssetPublisher implements TaskAssets, Disposable {
   readonly #deps: AssetPublisherDeps
   readonly #cache = new IngressCache()
   readonly #stopped = new AbortController()
-  /** The last collection of each service. Its result is a version's id, or undefined if the task has no assets. */
-  readonly #collections = new Map<string, { readonly key: string; readonly result: Promise<string | undefined> }>()
+  /** The last collection of each service. */
+  readonly #collections = new Map<string, { readonly key: string; readonly result: Promise<AssetReport> }>()
 
   constructor(deps: AssetPublisherDeps) {
     this.#deps = deps
@@ -63,15 +67,20 @@ export class AssetPublisher implements TaskAssets, Disposable {
     // Alone, a task gets every request for its own files.
     if (job?.routed.endpoints.some(({ ready }) => ready) !== true) return undefined
     using deadline = new Deadline(this.#deps.clock, START_WAIT_MS, signal)
-    return await abortable(this.#collect(job, container), deadline.signal).catch(
-      () => signal.throwIfAborted() ?? undefined,
-    )
+    try {
+      return (await abortable(this.#collect(job, container), deadline.signal)).assets
+    } catch (err) {
+      signal.throwIfAborted()
+      const { name: service } = job.routed.service
+      if (deadline.hasExpired) this.#deps.logger.warn('a task serves before its assets are collected', { service, err })
+      return undefined
+    }
   }
 
   async whileRunning(
     task: Task,
     container: ContainerInspectResponse,
-    report: (id: string | undefined) => Promise<void>,
+    report: (outcome: AssetReport) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
     const { keeper, store, clock, logger } = this.#deps
@@ -91,7 +100,8 @@ export class AssetPublisher implements TaskAssets, Disposable {
         ;[reportedKey, failures] = [job.key, 0]
       } catch (err) {
         signal.throwIfAborted()
-        logger.debug("cannot collect a task's assets, will try again", { task: task.id, err })
+        const level = failures < QUIET_FAILURES ? 'debug' : 'warn'
+        logger[level]("cannot collect a task's assets, will try again", { service: job.routed.service.name, err })
         await clock.sleep(delayAfter(++failures, BACKOFF), signal)
       }
     }
@@ -115,12 +125,12 @@ export class AssetPublisher implements TaskAssets, Disposable {
     return { key, routed, routes, address: withoutMask(attachment.addresses[0] ?? attachment.address6 ?? '') }
   }
 
-  async #collect(job: Job, container: ContainerInspectResponse): Promise<string | undefined> {
+  async #collect(job: Job, container: ContainerInspectResponse): Promise<AssetReport> {
     const { serviceId } = job.routed.service
     const known = this.#collections.get(serviceId)
     if (known?.key === job.key) {
-      const id = await known.result
-      if (id === undefined || this.#deps.store.version(id) !== undefined) return id
+      const result = await known.result
+      if (result.assets === undefined || this.#deps.store.version(result.assets) !== undefined) return result
     }
     const collection = { key: job.key, result: this.#collectAnew(job, container) }
     this.#collections.set(serviceId, collection)
@@ -132,7 +142,7 @@ export class AssetPublisher implements TaskAssets, Disposable {
     }
   }
 
-  async #collectAnew({ routed, routes, address }: Job, container: ContainerInspectResponse) {
+  async #collectAnew({ routed, routes, address }: Job, container: ContainerInspectResponse): Promise<AssetReport> {
     const { keeper, store, containers, clock, logger } = this.#deps
     const { name: service, serviceId } = routed.service
     using deadline = new Deadline(clock, COLLECT_TIMEOUT_MS, this.#stopped.signal)
@@ -146,15 +156,15 @@ export class AssetPublisher implements TaskAssets, Disposable {
     const { findAssets } = await import('./find-assets.ts')
     const found = await findAssets(await containers.inspect(container.Id ?? ''), routed.folders, signal)
     const isNamed = routed.folders.length > 0
-    if (found.length === 0 && !isNamed) return undefined
+    if (found.length === 0 && !isNamed) return {}
     const { collectAssets } = await import('./collect-assets.ts')
     const sources = open.map(route => ({ ...route, connect: () => keeper.connect(address, route.port) }))
     return await keeper.adding(async () => {
-      const { version, isComplete } = await collectAssets(found, { sources, isNamed }, store, signal)
+      const { version, isComplete } = await collectAssets(found, { sources, isNamed }, { store, clock }, signal)
       if (!isComplete) logger.warn('a service has more assets than the ingress keeps', { service })
-      if (isNamed && version.files.length === 0)
-        logger.warn(`a service serves no file of the folders in its label ${ASSETS_LABEL}`, { service })
-      return store.add(serviceId, version, clock.nowMs())
+      const assets = store.add(serviceId, version, clock.nowMs())
+      if (!isNamed || version.files.length > 0) return { assets }
+      return { assets, warning: found.length === 0 ? NO_FILES : NONE_SERVED }
     })
   }
 }

@@ -6,9 +6,12 @@ import { connect, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { SystemClock } from '../../../../platform/clock/system-clock.ts'
 import { AssetStore, type AssetVersion } from './asset-store.ts'
 import { collectAssets } from './collect-assets.ts'
 import type { FoundFolder } from './find-assets.ts'
+
+const clock = new SystemClock()
 
 const folderWith = (path: string, ...names: readonly string[]): FoundFolder => ({
   path,
@@ -27,7 +30,7 @@ async function collect(
   const open = () => connect((server.address() as AddressInfo).port, '127.0.0.1')
   const sources = [{ host: 'shop.test', path: '/', port: 80, protocol: 'http', connect: open } as const]
   try {
-    return { ...(await collectAssets(found, { sources, isNamed: false }, store, t.signal)), store }
+    return { ...(await collectAssets(found, { sources, isNamed: false }, { store, clock }, t.signal)), store }
   } finally {
     server.close()
   }
@@ -55,9 +58,19 @@ test('an application gets few requests for files that it does not serve', async 
   assert.deepEqual([version.files.length, count], [0, 24])
 })
 
-test('a task that is not ready is asked again later', async t => {
-  const collected = collect(t, [folderWith('/app/dist', 'a.js')], (_, response) => response.writeHead(503).end())
-  await assert.rejects(collected, /answers 503/)
+test('a task that limits its rate of requests is asked again', async t => {
+  let count = 0
+  const { version } = await collect(t, [folderWith('/app/dist', 'a.js', 'b.js', 'c.js')], (_, response) =>
+    response.writeHead(++count === 3 ? 503 : 200).end('code'),
+  )
+  assert.deepEqual([version.files.length, version.withheld], [3, []])
+})
+
+test('a file that some other sites may load can still be loaded by them', async t => {
+  const { version, store } = await collect(t, [folderWith('/app/dist', 'a.js')], (_, response) =>
+    response.setHeader('vary', 'Origin').end('code'),
+  )
+  assert.match(readFileSync(join(store.folder, version.files[0]?.digest ?? ''), 'utf8'), /allow-origin: \*\n/)
 })
 
 test('a version outlives the daemon, unless a power failure has cut one of its files short', async t => {

@@ -1,6 +1,8 @@
 import type { Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import type { HttpRoute } from '../../../../api/swarm/http/http-route.ts'
+import { poll } from '../../../../base/async/poll.ts'
+import type { Clock } from '../../../../base/clock.ts'
 import { ShoalError } from '../../../../base/errors.ts'
 import { AssetClient, type Answer } from './asset-client.ts'
 import { guessWebRoots, isScriptOrStyle, urlOf, type WebRoot } from './asset-names.ts'
@@ -25,8 +27,12 @@ const KEPT_HEADER = new RegExp(
 const HEADER_BYTES_MAX = 8_192
 /** Statuses with which a task says "not now". */
 const BUSY = [429, 502, 503, 504]
+/** A task that limits its rate of requests is asked again for this long, for each file. */
+const BUSY_PATIENCE = { intervalMs: 400, timeoutMs: 4_000 }
 /** From RFC 5737. An application may let private addresses in without a login. */
 const STRANGER_IP = '192.0.2.1'
+
+type Fetch = (path: string, bytes: number) => Promise<Buffer | undefined>
 
 /** A port of a task, and the route as whose visitor it is asked. */
 export interface AssetSource extends Pick<HttpRoute, 'host' | 'path' | 'port' | 'protocol'> {
@@ -42,14 +48,15 @@ export interface AssetSource extends Pick<HttpRoute, 'host' | 'path' | 'port' | 
 export async function collectAssets(
   found: readonly FoundFolder[],
   { sources, isNamed }: { readonly sources: readonly AssetSource[]; readonly isNamed: boolean },
-  store: Pick<AssetStore, 'putFile'>,
+  { store, clock }: { readonly store: Pick<AssetStore, 'putFile'>; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<{ readonly version: AssetVersion; readonly isComplete: boolean }> {
   const files: AssetFile[] = []
   const room = { files: VERSION_FILES_MAX, bytes: VERSION_BYTES_MAX, isEnough: true }
   for (const source of sources) {
     using client = clientOf(source, signal)
-    const located = await locate(found, client, source.path, isNamed)
+    const fetch: Fetch = (path, bytes) => fetchFile(client, path, bytes, clock)
+    const located = await locate(found, fetch, source.path, isNamed)
     // Scripts and styles first, since a page still works without an image.
     const wanted = located.toSorted((a, b) => Number(isScriptOrStyle(b.path)) - Number(isScriptOrStyle(a.path)))
     const fitting = wanted.filter(({ bytes }) => {
@@ -59,7 +66,7 @@ export async function collectAssets(
       return true
     })
     await client.forEach(fitting, async ({ path, bytes }) => {
-      const content = await fetchFile(client, path, bytes)
+      const content = await fetch(path, bytes)
       if (content !== undefined) files.push({ port: source.port, path, ...store.putFile(content) })
     })
   }
@@ -86,7 +93,7 @@ function clientOf({ host: pattern, protocol, connect }: AssetSource, signal: Abo
 /** Finds each folder's URL by asking for one of its files. Fonts and images follow the scripts that they belong to. */
 async function locate(
   found: readonly FoundFolder[],
-  client: AssetClient,
+  fetch: Fetch,
   basePath: string,
   isNamed: boolean,
 ): Promise<readonly { readonly path: string; readonly bytes: number }[]> {
@@ -105,7 +112,7 @@ async function locate(
       if (sample === undefined || url === undefined || tried.has(url)) continue
       if (!known.includes(root) && wrongGuesses >= WRONG_GUESSES_MAX) break
       tried.add(url)
-      if ((await fetchFile(client, `${url}/${sample.name}`, sample.bytes)) === undefined) {
+      if ((await fetch(`${url}/${sample.name}`, sample.bytes)) === undefined) {
         wrongGuesses += 1
         continue
       }
@@ -118,21 +125,29 @@ async function locate(
 }
 
 /** A file as it is stored: its headers, an empty line and its content. Undefined if the task does not hand it out. */
-async function fetchFile(client: AssetClient, path: string, bytes: number): Promise<Buffer | undefined> {
-  const answer = await client.get(
-    encodeURI(path).replaceAll(/[?#]/g, encodeURIComponent),
-    Math.min(bytes, FILE_BYTES_MAX),
-  )
-  const { status, headers, body } = answer
-  if (BUSY.includes(status))
-    throw new ShoalError('unavailable', 'http-proxy-failed', `the task answers ${status} for ${path}`)
+async function fetchFile(client: AssetClient, path: string, bytes: number, clock: Clock): Promise<Buffer | undefined> {
+  const url = encodeURI(path).replaceAll(/[?#]/g, encodeURIComponent)
+  const ask = async (): Promise<Answer | undefined> => {
+    const answer = await client.get(url, Math.min(bytes, FILE_BYTES_MAX))
+    return BUSY.includes(answer.status) ? undefined : answer
+  }
+  const answer = await poll(ask, { clock, ...BUSY_PATIENCE })
+  if (answer === undefined) throw new ShoalError('unavailable', 'http-proxy-failed', `the task is too busy for ${path}`)
+  const { status, body } = answer
   // The size tells the file from a login page, or from the index that a single-page application sends for any path.
   if (status !== 200 || body?.length !== bytes || !isPublic(answer)) return undefined
-  const lines = Object.entries(headers).flatMap(([name, value]) =>
+  const lines = Object.entries(forAnyOrigin(answer.headers)).flatMap(([name, value]) =>
     KEPT_HEADER.test(name) ? `${name}: ${String(value)}\n` : [],
   )
   const head = Buffer.from(`${lines.sort().join('')}\n`, 'latin1')
   return head.length > HEADER_BYTES_MAX ? undefined : Buffer.concat([head, body])
+}
+
+/** A copy cannot choose among origins as its task does. The file is public, so every site may load it. */
+function forAnyOrigin(headers: Answer['headers']): Answer['headers'] {
+  if (!/\borigin\b/i.test(headers.vary ?? '')) return headers
+  const { 'access-control-allow-credentials': _, ...others } = headers
+  return { ...others, 'access-control-allow-origin': '*' }
 }
 
 function isPublic({ headers }: Answer): boolean {

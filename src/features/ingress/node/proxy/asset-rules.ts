@@ -5,7 +5,7 @@ import { quoted } from './quote.ts'
 import type { RouteGroup } from './route-groups.ts'
 import { joinLines } from './rule-helpers.ts'
 
-const ASSET_MAP = 'assets.map'
+export const ASSET_MAP = 'assets.map'
 const SCRIPT = 'kept-asset.lua'
 /** The map's keys are digests, so that paths need no escaping. */
 const KEY_BYTES = 16

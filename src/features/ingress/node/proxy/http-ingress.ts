@@ -8,7 +8,7 @@ import { TaskGroup } from '../../../../base/async/task-group.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger.ts'
-import { isSameAssets, type KeptAssets } from './asset-rules.ts'
+import { ASSET_MAP, isSameAssets, type KeptAssets } from './asset-rules.ts'
 import { ConfigValidator, proxyFailed, summarizeAlerts } from './config-validator.ts'
 import { CHECKED_AT, healthFiles, type NodeHealth } from './health-rules.ts'
 import type { IngressFiles } from './ingress-files.ts'
@@ -199,9 +199,17 @@ export class ProxyController implements AsyncDisposable {
     }
     if (present !== digest || !this.#supervisor.isRunning()) await load(present)
     if (present === digest) {
+      const commandsFor = (isOfAssets: boolean): readonly string[] =>
+        runtimeCommands(
+          files.folder,
+          new Map([...changed].filter(([name]) => (name === ASSET_MAP) === isOfAssets)),
+          next.files,
+        )
+      // A new task must not get a request before the proxy answers the files that it lacks.
+      await this.#runBatches(commandsFor(true))
       await this.#updateServers(before, next.servers)
       try {
-        await this.#control.runEach(runtimeCommands(files.folder, changed, next.files))
+        await this.#control.runEach(commandsFor(false))
       } catch (err) {
         this.#options.logger.info('HAProxy needs a reload for a change', { reason: messageOf(err) })
         await load(undefined)
@@ -274,6 +282,10 @@ export class ProxyController implements AsyncDisposable {
     after: ReadonlyMap<string, readonly ProxyServer[]>,
   ): Promise<void> {
     const commands = [...after].flatMap(([name, servers]) => serverCommands(name, before.get(name) ?? [], servers))
+    await this.#runBatches(commands)
+  }
+
+  async #runBatches(commands: readonly string[]): Promise<void> {
     for (let at = 0; at < commands.length; at += COMMANDS_PER_CONNECTION_MAX)
       await this.#control.run(commands.slice(at, at + COMMANDS_PER_CONNECTION_MAX))
   }
