@@ -49,6 +49,7 @@ const STAND_INS = {
       'STOPSIGNAL SIGINT',
       'EXPOSE 5432',
       'VOLUME /var/lib/postgresql/data',
+      'ENV POSTGRES_INITDB_ARGS=--encoding=UTF8',
       'ENV PGDATA=/var/lib/postgresql/data PATH=/bin:/usr/lib/postgresql/17/bin',
     ],
   },
