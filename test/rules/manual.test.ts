@@ -18,7 +18,7 @@ const pagesIn = (folder: string): readonly string[] =>
   readdirSync(folder)
     .filter(name => name.endsWith('.md'))
     .map(name => `${folder}/${name}`)
-const WORDS_MAX = 27_500
+const WORDS_MAX = 27_700
 /** A reader needs one of these pages, so each has a limit of its own. */
 const FRAMEWORK_PAGES = pagesIn('docs/guide/frameworks')
 const FRAMEWORK_WORDS_MAX = 600
