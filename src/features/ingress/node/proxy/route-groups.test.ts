@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { IngressBackend } from './ingress-state.ts'
-import { routeGroups } from './route-groups.ts'
+import { assignServerSlots, routeGroups } from './route-groups.ts'
 
 function backend(serviceName: string, path: string, weight?: number): IngressBackend {
   const middlewares = weight === undefined ? {} : { weight }
@@ -21,4 +21,13 @@ test('services share a path only with weights, in whatever spelling', () => {
   assert.deepEqual(addressesOf(backend('b', '/x', 1), backend('a', '/%78', 2)), [['a', 'b']])
   assert.deepEqual(addressesOf(backend('b', '/x'), backend('a', '//x')), [['b']])
   assert.deepEqual(addressesOf(backend('b', '/x'), backend('a', '/y')), [['b'], ['a']])
+})
+
+test('a new task does not take the slot that an old one leaves in the same change', () => {
+  const groupOf = (...addresses: readonly string[]) => ({ name: 'web', members: [{ port: 80, addresses }] })
+  const after = assignServerSlots(groupOf('b', 'c'), assignServerSlots(groupOf('a', 'b')))
+  assert.deepEqual(
+    after.map(({ address }) => address),
+    ['', 'b', 'c', ''],
+  )
 })

@@ -131,10 +131,14 @@ export function assignServerSlots(group: ServerGroup, before: readonly ProxyServ
     return same === undefined ? undefined : { ...same, name }
   })
   const slots = Math.max(SERVER_SLOTS_MIN, before.length, slotCountFor(wanted.length))
+  const free = Array.from({ length: slots }, (_, at) => at).filter(at => kept[at] === undefined)
+  // Slots that are vacated now come last: HAProxy would go on using their busy connections, to the old task.
+  const isVacated = (at: number): number => Number((before[at]?.address ?? '') !== '')
   const rest = [...left.values()]
+  const added = new Map(free.sort((a, b) => isVacated(a) - isVacated(b)).map((at, turn) => [at, rest[turn]]))
   return Array.from({ length: slots }, (_, at) => {
     const name = `s${at + 1}`
-    const next = kept[at] ?? rest.shift()
+    const next = kept[at] ?? added.get(at)
     return next === undefined ? { name, address: '', port: 0, weight: 0 } : { ...next, name }
   })
 }
