@@ -162,7 +162,7 @@ export class GrpcClient implements RpcClient {
     if (this.#connection?.credentials === credentials) return this.#connection
     const old = this.#connection
     const connection: Connection = {
-      client: createClient(this.address, credentials),
+      client: createClient(this.address, credentials, () => !this.#open.has(connection)),
       credentials,
       life: new RunningNote(this.#stallMs),
       calls: 0,
@@ -231,12 +231,12 @@ function isConnected(client: Client): boolean {
   return client.getChannel().getConnectivityState(false) === connectivityState.READY
 }
 
-function createClient(address: string, credentials: TlsCredentials): Client {
+function createClient(address: string, credentials: TlsCredentials, isClosed: () => boolean): Client {
   dropLateWrites()
   const target = parseAddress(address)
   const name = target.kind === 'unix' ? address : `dns:${address}`
   const security = target.kind === 'unix' ? grpcCredentials.createInsecure() : channelCredentials(credentials)
-  watchSockets(security)
+  watchSockets(security, isClosed)
   return new Client(name, security, {
     'grpc.ssl_target_name_override': SERVER_NAME,
     'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
@@ -261,13 +261,18 @@ function createClient(address: string, credentials: TlsCredentials): Client {
  * Replaces the keepalive timeout of grpc-js, which fires on a busy host before an answer that has arrived is read.
  * Credentials are the only place where grpc-js shows its sockets.
  */
-function watchSockets(security: ChannelCredentials): void {
+function watchSockets(security: ChannelCredentials, isClosed: () => boolean): void {
   const silence = new SilentPeers(KEEPALIVE_TIME_MS + KEEPALIVE_TIMEOUT_MS)
   const create = security._createSecureConnector.bind(security)
   security._createSecureConnector = (...target) => {
     const connector = create(...target)
     const connect = connector.connect.bind(connector)
     connector.connect = async socket => {
+      // A client that was closed between two attempts still makes the next one, and would keep that socket for ever.
+      if (isClosed()) {
+        socket.destroy()
+        throw new Error('the client is closed')
+      }
       const connected = await connect(socket)
       silence.add(connected.socket)
       return connected

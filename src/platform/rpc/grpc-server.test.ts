@@ -284,3 +284,19 @@ test('a slow reader gets all responses of a call that the server has ended while
   for await (const text of client.stream(HOLD, every(1, 'more'))) got.push(await sleep(2, text))
   assert.deepEqual(got, responses)
 })
+
+test('a client that was closed between two attempts to connect keeps no connection', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-closed-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const path = join(folder, 's')
+  const client = createInsecureDialer().dial(`unix:${path}`)
+  await assert.rejects(client.unary(WHO, ''), { code: 'rpc-refused' })
+  await client[Symbol.asyncDispose]()
+  const open = new Set<Socket>()
+  const server = createServer(socket => open.add(socket.resume().on('close', () => open.delete(socket))))
+  t.after(() => server.close())
+  t.after(() => open.forEach(socket => socket.destroy()))
+  // grpc-js makes the attempt that it had planned.
+  await once(server.listen(path), 'connection')
+  await until(() => open.size === 0)
+})
