@@ -18,8 +18,10 @@ const DEPLOYMENTS = Number(process.env['DEPLOYMENTS'] ?? 100)
 const UPGRADED_FROM = '49245a8c7'
 /** Longer than systemd takes to start a daemon again. */
 const DOWN_MS = 3000
+const KILLS_AFTER_VERSION = 3
+const DRAIN_AFTER_VERSION = 4
 const WAIT_MS = 120_000
-const ROUND_PAUSE_MS = 1500
+const ROUND_PAUSE_MS = 2500
 
 test('no visitor notices an upgrade, 100 deployments, killed daemons and a drain', async context => {
   await using application = await Application.start('hundred', DJANGO, {
@@ -40,11 +42,11 @@ test('no visitor notices an upgrade, 100 deployments, killed daemons and a drain
   await restartDaemons(application, 'stop')
   for (let version = 2; version <= DEPLOYMENTS + 1; version++) {
     await changeVersion(visitors, version - 1, version, async () => application.deploy(version))
-    if (version === Math.ceil(DEPLOYMENTS / 3)) {
+    if (version === KILLS_AFTER_VERSION) {
       visitors.tally.phase = 'while daemons are killed'
       await restartDaemons(application, 'kill')
     }
-    if (version === Math.ceil((2 * DEPLOYMENTS) / 3)) {
+    if (version === DRAIN_AFTER_VERSION) {
       visitors.tally.phase = 'in the drain'
       await drainNodeWithoutData(application)
     }
@@ -83,4 +85,5 @@ async function drainNodeWithoutData(application: Application): Promise<void> {
   assert(node !== undefined, 'all replicas are beside the database')
   await application.shoal(`node drain ${node}`)
   assert(!(await nodesOf('shop_web')).includes(node))
+  await application.shoal(`node update --availability active ${node}`)
 }

@@ -26,7 +26,7 @@ export class Tally {
   phase = 'at first'
 
   note(faults: string[], text: string): void {
-    faults.push(`${new Date().toISOString()} ${this.phase}: ${text.split('\n').slice(0, 3).join(' ').slice(0, 300)}`)
+    faults.push(`${new Date().toISOString()} ${this.phase}: ${text.split('\n').slice(0, 5).join(' ').slice(0, 300)}`)
     if (process.env['DRAFT'] === '1') console.log(faults.at(-1))
   }
 
