@@ -51,7 +51,7 @@ export class AssetKeeper implements AsyncDisposable {
   readonly tables: Wakeup
   readonly #deps: AssetKeeperDeps
   readonly #group: TaskGroup
-  /** Running fetches by service and version. Each promise resolves when the proxy has the files, or after FETCH_WAIT_MS. */
+  /** Running fetches by service and version. Each resolves when the proxy has the files, or after FETCH_WAIT_MS. */
   readonly #fetches = new Map<string, Promise<void>>()
   /** Versions that did not fit into the node's limits, and are not fetched again. */
   readonly #dropped = new Set<string>()

@@ -24,7 +24,7 @@ const COLLECT_TIMEOUT_MS = 600_000
 const QUIET_FAILURES = 7
 const BACKOFF = { baseMs: 500, maxMs: 600_000 }
 const NO_FILES = `the folders in its label ${ASSETS_LABEL} have no scripts, styles, fonts or images`
-const NONE_SERVED = `it serves no file of the folders in its label ${ASSETS_LABEL}; name their URL, as in /app/files=/cdn`
+const NONE_SERVED = `it serves no file of the folders in its label ${ASSETS_LABEL}; add their URL: /app/files=/cdn`
 
 interface AssetPublisherDeps {
   readonly keeper: AssetKeeper

@@ -32,7 +32,7 @@ const BUSY_PATIENCE = { intervalMs: 400, timeoutMs: 4_000 }
 /** From RFC 5737. An application may let private addresses in without a login. */
 const STRANGER_IP = '192.0.2.1'
 
-type Fetch = (path: string, bytes: number) => Promise<Buffer | undefined>
+type Download = (path: string, bytes: number) => Promise<Buffer | undefined>
 
 /** A port of a task, and the route as whose visitor it is asked. */
 export interface AssetSource extends Pick<HttpRoute, 'host' | 'path' | 'port' | 'protocol'> {
@@ -55,8 +55,8 @@ export async function collectAssets(
   const room = { files: VERSION_FILES_MAX, bytes: VERSION_BYTES_MAX, isEnough: true }
   for (const source of sources) {
     using client = clientOf(source, signal)
-    const fetch: Fetch = (path, bytes) => fetchFile(client, path, bytes, clock)
-    const located = await locate(found, fetch, source.path, isNamed)
+    const download: Download = (path, bytes) => fetchFile(client, path, bytes, clock)
+    const located = await locate(found, download, source.path, isNamed)
     // Scripts and styles first, since a page still works without an image.
     const wanted = located.toSorted((a, b) => Number(isScriptOrStyle(b.path)) - Number(isScriptOrStyle(a.path)))
     const fitting = wanted.filter(({ bytes }) => {
@@ -66,7 +66,7 @@ export async function collectAssets(
       return true
     })
     await client.forEach(fitting, async ({ path, bytes }) => {
-      const content = await fetch(path, bytes)
+      const content = await download(path, bytes)
       if (content !== undefined) files.push({ port: source.port, path, ...store.putFile(content) })
     })
   }
@@ -93,7 +93,7 @@ function clientOf({ host: pattern, protocol, connect }: AssetSource, signal: Abo
 /** Finds each folder's URL by asking for one of its files. Fonts and images follow the scripts that they belong to. */
 async function locate(
   found: readonly FoundFolder[],
-  fetch: Fetch,
+  download: Download,
   basePath: string,
   isNamed: boolean,
 ): Promise<readonly { readonly path: string; readonly bytes: number }[]> {
@@ -112,7 +112,7 @@ async function locate(
       if (sample === undefined || url === undefined || tried.has(url)) continue
       if (!known.includes(root) && wrongGuesses >= WRONG_GUESSES_MAX) break
       tried.add(url)
-      if ((await fetch(`${url}/${sample.name}`, sample.bytes)) === undefined) {
+      if ((await download(`${url}/${sample.name}`, sample.bytes)) === undefined) {
         wrongGuesses += 1
         continue
       }
