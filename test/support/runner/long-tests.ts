@@ -124,11 +124,11 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/applications', {
     covers: 'deploy/examples src/cli/up src/cli/commands/compose src/compose/project src/api/swarm/volume agent/exec',
     tests: `database:50 lost-client:130 single-replica:150 shop:300 chat:150 wordpress:300 rabbitmq:330
-      bad-starts:300 under-compose:480 hundred-deployments:1100`,
+      bad-starts:300 under-compose:480 hundred-deployments:1200`,
   }),
   row('long/frameworks', {
     covers: 'src/features/ingress/node/assets',
-    tests: 'faults-are-counted:5 django:200 nextjs:330 sveltekit:220 rails:240 laravel:200',
+    tests: 'faults-are-counted:5 django:220 laravel:240 sveltekit:280 rails:360 nextjs:480',
   }),
   row('long/builds', {
     covers: 'agent/build agent/dockerfile agent/engine/step agent/trees src/cli/build',
