@@ -84,7 +84,7 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
       http-authority:20
       http-access-log:25 http-check:40 http-any-labels:45 http-applications:60 http-leftovers:60
       http-proxy-versions:200 http-proxy-updates:75 lego-versions:25 http-wildcards:80 http-handover:150
-      old-haproxy:60 up-addresses:240 http-assets:170`,
+      old-haproxy:60 up-addresses:240 http-assets:230`,
     related: 'upgrade/http-ingress upgrade/ingress-log upgrade/cluster-data',
   }),
   row('long/layer-sharing', {
@@ -124,11 +124,11 @@ export const TEST_FOLDERS: readonly TestFolder[] = [
   row('long/applications', {
     covers: 'deploy/examples src/cli/up src/cli/commands/compose src/compose/project src/api/swarm/volume agent/exec',
     tests: `database:50 lost-client:130 single-replica:150 shop:300 chat:150 wordpress:300 rabbitmq:330
-      bad-starts:300 under-compose:480 hundred-deployments:1200`,
+      bad-starts:300 under-compose:480`,
   }),
   row('long/frameworks', {
     covers: 'src/features/ingress/node/assets',
-    tests: 'faults-are-counted:5 django:220 laravel:240 sveltekit:280 rails:360 nextjs:480',
+    tests: 'faults-are-counted:5 django:220 laravel:240 sveltekit:280 rails:360 nextjs:480 hundred-deployments:1200',
   }),
   row('long/builds', {
     covers: 'agent/build agent/dockerfile agent/engine/step agent/trees src/cli/build',

@@ -7,11 +7,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { NODE_BYTES_MAX } from '../../../../src/features/ingress/node/assets/asset-store.ts'
 import { eventually } from '../../../support/until.ts'
 import { releasedBuild } from '../../upgrade/released-build.ts'
-import { DJANGO } from '../frameworks/django/django.ts'
-import { succeed } from '../frameworks/images/images.ts'
-import { Application, HOSTS } from '../frameworks/trial/application.ts'
-import { changeVersion } from '../frameworks/trial/trial.ts'
-import { Visitors } from '../frameworks/trial/visitors.ts'
+import { DJANGO } from './django/django.ts'
+import { succeed } from './images/images.ts'
+import { Application, HOSTS } from './trial/application.ts'
+import { changeVersion } from './trial/trial.ts'
+import { Visitors } from './trial/visitors.ts'
 
 const DEPLOYMENTS = Number(process.env['DEPLOYMENTS'] ?? 100)
 /** The first commit whose containers resolve names without their daemon. */
@@ -26,7 +26,7 @@ const ROUND_PAUSE_MS = 2500
 test('no visitor notices an upgrade, 100 deployments, killed daemons and a drain', async context => {
   await using application = await Application.start('hundred', DJANGO, {
     build: await releasedBuild(UPGRADED_FROM),
-    prepare: ({ folder }) => cpSync('test/hosts/long/applications/hundred-deployments', folder, { recursive: true }),
+    prepare: ({ folder }) => cpSync('test/hosts/long/frameworks/hundred-deployments', folder, { recursive: true }),
   })
   const { reader } = application
   // Only the first version has a migration, and the step would slow each deployment down.
