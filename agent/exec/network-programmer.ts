@@ -7,7 +7,7 @@ import { WorkQueue } from '../../src/base/async/work-queue.ts'
 import type { Secret } from '../../src/api/generated/objects.ts'
 import type { Networks } from '../network/networks.ts'
 import { wholeTable } from './executor.ts'
-import type { IngressProxy } from './feature-hooks.ts'
+import type { IngressProxy, TaskAssets } from './feature-hooks.ts'
 import { withStandIns } from './stand-ins.ts'
 
 /** The part of the engine that programs overlay networks. */
@@ -33,11 +33,14 @@ export class NetworkProgrammer implements AsyncDisposable {
   readonly #removed = new Set<string>()
   readonly #watchers = new Set<() => void>()
   readonly #proxy: IngressProxy | undefined
+  readonly #assets: Pick<TaskAssets, 'follow'> | undefined
   readonly #secrets: ReadonlyMap<string, Secret>
   /** Networks whose newest table the proxy has yet to serve. */
   readonly #unserved = new WorkQueue<string>()
   /** The ingress network, and the revision that the proxy serves. */
   #served: { readonly networkId: string; readonly revision: number } | undefined
+  /** Counts the tables that the proxy got, since their confirmations may overtake each other. */
+  readonly #turns = { served: 0, confirmed: 0 }
   #isRouting = false
 
   constructor(options: {
@@ -46,11 +49,13 @@ export class NetworkProgrammer implements AsyncDisposable {
     readonly logger: Logger
     /** Absent: this host has no HTTP ingress. */
     readonly proxy?: IngressProxy | undefined
+    readonly assets?: Pick<TaskAssets, 'follow'> | undefined
     /** Certificates and users for the proxy. */
     readonly secrets?: ReadonlyMap<string, Secret>
   }) {
     this.#engine = options.engine
     this.#proxy = options.proxy
+    this.#assets = options.assets
     this.#secrets = options.secrets ?? new Map()
     this.#clock = options.clock
     this.#logger = options.logger
@@ -159,6 +164,7 @@ export class NetworkProgrammer implements AsyncDisposable {
 
   /** A failure of the proxy alone leaves the network in use. */
   async #serveHttp(table: NetworkTable): Promise<void> {
+    const fetched = this.#assets?.follow(table)
     try {
       if (table.httpIngress === undefined) await this.#proxy?.stop()
       else await this.#proxy?.apply(table, this.#secrets)
@@ -172,8 +178,16 @@ export class NetworkProgrammer implements AsyncDisposable {
       // The proxy may still route by its last table, so the managers must not take this one as applied.
       if (this.#isRouting) return
     }
-    this.#served = { networkId: table.networkId, revision: table.revision }
-    for (const watcher of this.#watchers) watcher()
+    const turn = ++this.#turns.served
+    const confirm = (): void => {
+      if (turn < this.#turns.confirmed || this.#served?.networkId !== table.networkId) return
+      this.#turns.confirmed = turn
+      this.#served = { networkId: table.networkId, revision: table.revision }
+      for (const watcher of this.#watchers) watcher()
+    }
+    // Only the confirmation waits for a starting task's assets. Later tables reach the proxy meanwhile.
+    if (fetched === undefined) confirm()
+    else void fetched.then(confirm)
   }
 
   #retry(networkId: string): void {

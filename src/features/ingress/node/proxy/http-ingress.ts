@@ -8,6 +8,7 @@ import { TaskGroup } from '../../../../base/async/task-group.ts'
 import type { Clock } from '../../../../base/clock.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger.ts'
+import { ASSET_MAP, isSameAssets, type KeptAssets } from './asset-rules.ts'
 import { ConfigValidator, proxyFailed, summarizeAlerts } from './config-validator.ts'
 import { CHECKED_AT, healthFiles, type NodeHealth } from './health-rules.ts'
 import type { IngressFiles } from './ingress-files.ts'
@@ -40,6 +41,8 @@ export interface ProxyControllerOptions {
   readonly monitorPath: string
   /** Namespace in which an overlay network's tasks can be reached. */
   readonly netnsOf: (networkId: string) => string
+  /** The files that the proxy answers itself. */
+  readonly assets?: (() => KeptAssets | undefined) | undefined
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -62,6 +65,7 @@ export class ProxyController implements AsyncDisposable {
   #servers: ServersByBackend
   /** The last applied state. Undefined after a failure, and until a restarted daemon receives its network table. */
   #served: { readonly state: DesiredProxyState; readonly digest: string } | undefined
+  #wanted: { readonly netns: string; readonly state: DesiredProxyState } | undefined
   #health: NodeHealth = 'ok'
   /** The last health check. It is noted before each reload, which resets HAProxy's variables. */
   #checkedMs = 0
@@ -106,6 +110,15 @@ export class ProxyController implements AsyncDisposable {
       this.#problem = stableErrorText(error)
       throw error
     }
+  }
+
+  /** Applies a change of the kept assets to the last table. */
+  async refresh(): Promise<void> {
+    await this.#mutex.run(async () => {
+      const [served, wanted] = [this.#served, this.#wanted]
+      if (wanted === undefined || (served && isSameAssets(served.state.assets, this.#options.assets?.()))) return
+      await this.#serve(wanted.netns, wanted.state)
+    })
   }
 
   /** What HAProxy serves; undefined during a change. */
@@ -162,8 +175,9 @@ export class ProxyController implements AsyncDisposable {
   async #serve(netns: string, wanted: DesiredProxyState): Promise<void> {
     const { files } = this.#options
     this.#served = undefined
-    const state = { ...wanted, health: this.#health }
+    const state = { ...wanted, health: this.#health, assets: this.#options.assets?.() }
     if (this.#supervisor.netns !== undefined && this.#supervisor.netns !== netns) await this.#stop()
+    this.#wanted = { netns, state: wanted }
     await this.#supervisor.killOutdated()
     const before = new Map(this.#servers)
     const paths = { folder: files.folder, controlSocket: this.#control.path }
@@ -185,9 +199,17 @@ export class ProxyController implements AsyncDisposable {
     }
     if (present !== digest || !this.#supervisor.isRunning()) await load(present)
     if (present === digest) {
+      const commandsFor = (isOfAssets: boolean): readonly string[] =>
+        runtimeCommands(
+          files.folder,
+          new Map([...changed].filter(([name]) => (name === ASSET_MAP) === isOfAssets)),
+          next.files,
+        )
+      // A new task must not get a request before the proxy answers the files that it lacks.
+      await this.#runBatches(commandsFor(true))
       await this.#updateServers(before, next.servers)
       try {
-        await this.#control.runEach(runtimeCommands(files.folder, changed, next.files))
+        await this.#control.runEach(commandsFor(false))
       } catch (err) {
         this.#options.logger.info('HAProxy needs a reload for a change', { reason: messageOf(err) })
         await load(undefined)
@@ -213,6 +235,7 @@ export class ProxyController implements AsyncDisposable {
     this.#problem = undefined
     this.#faults = []
     this.#servers = []
+    this.#wanted = undefined
     this.#served = undefined
     const { netns } = this.#supervisor
     await this.#supervisor.stop()
@@ -259,6 +282,10 @@ export class ProxyController implements AsyncDisposable {
     after: ReadonlyMap<string, readonly ProxyServer[]>,
   ): Promise<void> {
     const commands = [...after].flatMap(([name, servers]) => serverCommands(name, before.get(name) ?? [], servers))
+    await this.#runBatches(commands)
+  }
+
+  async #runBatches(commands: readonly string[]): Promise<void> {
     for (let at = 0; at < commands.length; at += COMMANDS_PER_CONNECTION_MAX)
       await this.#control.run(commands.slice(at, at + COMMANDS_PER_CONNECTION_MAX))
   }

@@ -38,7 +38,8 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
       serviceName: first.serviceName,
       holdUntilMs: members.find(each => each.holdUntilMs)?.holdUntilMs,
       steps: sharedSteps(members.map(({ route }) => route.middlewares)),
-      members: members.map(({ route, addresses }) => ({
+      members: members.map(({ serviceId, route, addresses }) => ({
+        serviceId,
         port: route.port,
         weight: route.middlewares.weight,
         addresses,
@@ -65,13 +66,13 @@ function plainHttpBackendName(serviceName: string, name: string): string {
   return backendName(serviceName, `plain ${name}`)
 }
 
-function plainHttpGroup(group: RouteGroup, plain: HttpTarget, { addresses }: IngressBackend): RouteGroup {
+function plainHttpGroup(group: RouteGroup, plain: HttpTarget, { serviceId, addresses }: IngressBackend): RouteGroup {
   return {
     ...group,
     name: plainHttpBackendName(group.serviceName, group.name),
     route: { ...group.route, ...plain },
     steps: plain.middlewares.steps ?? [],
-    members: [{ port: plain.port, addresses }],
+    members: [{ serviceId, port: plain.port, addresses }],
     isPlain: true,
   }
 }
@@ -100,6 +101,7 @@ export interface ServerGroup {
 
 /** Tasks of a service, and its share of the requests. */
 export interface WeightedService {
+  readonly serviceId?: string
   readonly port: number
   readonly weight?: number | undefined
   readonly addresses: readonly string[]
@@ -129,10 +131,14 @@ export function assignServerSlots(group: ServerGroup, before: readonly ProxyServ
     return same === undefined ? undefined : { ...same, name }
   })
   const slots = Math.max(SERVER_SLOTS_MIN, before.length, slotCountFor(wanted.length))
+  const free = Array.from({ length: slots }, (_, at) => at).filter(at => kept[at] === undefined)
+  // Slots that are vacated now come last: HAProxy would go on using their busy connections, to the old task.
+  const isVacated = (at: number): number => Number((before[at]?.address ?? '') !== '')
   const rest = [...left.values()]
+  const added = new Map(free.sort((a, b) => isVacated(a) - isVacated(b)).map((at, turn) => [at, rest[turn]]))
   return Array.from({ length: slots }, (_, at) => {
     const name = `s${at + 1}`
-    const next = kept[at] ?? rest.shift()
+    const next = kept[at] ?? added.get(at)
     return next === undefined ? { name, address: '', port: 0, weight: 0 } : { ...next, name }
   })
 }
