@@ -1,5 +1,6 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { NextImages, Node, Task } from '../../src/api/generated/objects.ts'
+import { ASSETS_LABEL } from '../../src/api/swarm/http/own-assets.ts'
 import { isComposeReplica } from '../../src/api/swarm/stack.ts'
 import { UNHEALTHY } from '../../src/api/swarm/status-messages.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
@@ -486,7 +487,8 @@ export class ContainerController implements Controller {
 
   #reportAssets(container: ContainerInspectResponse, clients: TaskClients): Disposable {
     const ended = new AbortController()
-    let lastWarning: string | undefined
+    const stored = this.#task.status?.warning
+    let lastWarning = stored?.includes(ASSETS_LABEL) === true ? stored : undefined
     const report = async ({ assets, warning }: AssetReport): Promise<void> => {
       const other = anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning
       // A restarted daemon has forgotten the volumes' warning, so the status keeps it unless there is a change.

@@ -55,7 +55,7 @@ export class SocketHolder implements Disposable {
   readonly #options: SocketHolderOptions
   readonly #files: RecordFiles<ResolverRecord>
   /** What the holders of earlier daemons have, by namespace. */
-  readonly #inherited: ReadonlyMap<string, ResolverRecord>
+  readonly #inherited: Map<string, ResolverRecord>
   readonly #resolvers = new Map<string, HeldResolver>()
   /** The namespaces whose sockets the holder does not have yet. */
   readonly #unsent = new Set<string>()
@@ -82,6 +82,7 @@ export class SocketHolder implements Disposable {
     const holders = new Map([...this.#inherited.values()].map(({ holder }) => [holder.pid, holder]))
     for (const holder of holders.values()) if (this.#isAlive(holder)) this.#options.processes.kill(holder.pid, SIGTERM)
     for (const netns of this.#inherited.keys()) if (!this.#resolvers.has(netns)) this.#files.remove(basename(netns))
+    this.#inherited.clear()
   }
 
   /** Adds or updates a resolver. It never throws, since a container works without the holder. */

@@ -90,18 +90,18 @@ export class AssetPublisher implements TaskAssets, Disposable {
     for (;;) {
       const job = this.#jobOf(task, container)
       if (job !== undefined && isKnown) [reportedKey, isKnown] = [job.key, false]
-      if (job === undefined || job.key === reportedKey) {
-        reportedKey = job?.key
+      if (job?.key === reportedKey) {
         await keeper.tables.wait(signal)
         continue
       }
       try {
-        await report(await abortable(this.#collect(job, container), signal))
-        ;[reportedKey, failures] = [job.key, 0]
+        await report(job === undefined ? {} : await abortable(this.#collect(job, container), signal))
+        reportedKey = job?.key
+        failures = 0
       } catch (err) {
         signal.throwIfAborted()
         const level = failures < QUIET_FAILURES ? 'debug' : 'warn'
-        logger[level]("cannot collect a task's assets, will try again", { service: job.routed.service.name, err })
+        logger[level]("cannot collect a task's assets, will try again", { service: job?.routed.service.name, err })
         await clock.sleep(delayAfter(++failures, BACKOFF), signal)
       }
     }

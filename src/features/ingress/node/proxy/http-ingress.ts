@@ -112,11 +112,12 @@ export class ProxyController implements AsyncDisposable {
     }
   }
 
-  /** Applies a change of the kept assets to the last table. */
+  /** Applies a change of the kept assets to the last table. If that table has failed, its next attempt does. */
   async refresh(): Promise<void> {
     await this.#mutex.run(async () => {
       const [served, wanted] = [this.#served, this.#wanted]
-      if (wanted === undefined || (served && isSameAssets(served.state.assets, this.#options.assets?.()))) return
+      if (wanted === undefined || this.#problem !== undefined) return
+      if (served !== undefined && isSameAssets(served.state.assets, this.#options.assets?.())) return
       await this.#serve(wanted.netns, wanted.state)
     })
   }
