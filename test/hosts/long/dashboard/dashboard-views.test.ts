@@ -109,19 +109,23 @@ test('a volume shows its copy, is backed up, and lists its repository', async ()
 })
 
 test('routes show their certificates, and the requests and errors of all nodes', async () => {
-  const get = async (host: number, name: string, path: string): Promise<unknown> =>
-    lab.lab('client', 'curl', '-s', '-H', `Host: ${name}.example.test`, `http://10.99.0.${host}${path}`)
+  const curl = ['client', 'curl', '-s', '-o', '/dev/null', '-w', '%{http_code}']
+  const statusOf = async (host: number, name: string, path: string): Promise<string> =>
+    (await lab.lab(...curl, '-H', `Host: ${name}.example.test`, `http://10.99.0.${host}${path}`)).stdout
   await eventually(
     'the route',
     WAIT_MS,
     async () => /^shop\..* ready$/m.exec(await shoal('ingress', 'ls')) ?? undefined,
   )
-  for (const host of [1, 2, 3]) await Promise.all([get(host, 'shop', '/none'), get(host, 'refused', '/')])
+  for (const host of [1, 2, 3]) {
+    const statuses = await Promise.all([statusOf(host, 'shop', '/none'), statusOf(host, 'refused', '/')])
+    assert.deepEqual(statuses, ['404', '503'], `the responses of h${host}`)
+  }
   await visitor.press('Services')
   await visitor.sees(/^web\s+1 \/ 1\s+busybox\S*\s+shop\.example\.test/m)
   await visitor.press('Routes')
-  await visitor.sees(/^refused\.example\.test\s*no task\s+shop_idle 0\/0\s+plain HTTP\s+3\s+0\s+3\s+0$/m)
-  await visitor.sees(/^shop\.example\.test\s+shop_web 1\/1\s+ends in \d+ days\s+3\s+3\s+0\s+0$/m)
+  await visitor.sees(/^refused\.example\.test\s*no task\s+shop_idle 0\/0\s+plain HTTP\s+3\s+0\s+3\s+0$/m, 'tbody')
+  await visitor.sees(/^shop\.example\.test\s+shop_web 1\/1\s+ends in \d+ days\s+3\s+3\s+0\s+0$/m, 'tbody')
   await shoal('service', 'update', '-d', '--label-rm', 'shoal.http.tls', 'shop_idle')
   await visitor.sees(
     /service shop_idle has no running task[^]*refused\.example\.test\s+none yet\s+\S.*\s+\d failures?: /,
