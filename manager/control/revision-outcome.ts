@@ -4,7 +4,7 @@ import { addressFault, type AddressFault } from '../../src/api/swarm/address-rep
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { isJobMode, isTaskServing, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ERRORS_REMEDY } from '../../src/api/swarm/trouble/start-remedy.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { isMigration } from '../start-order/condition.ts'
@@ -12,6 +12,7 @@ import { isRestartDue } from '../start-order/start-order.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { revisionState, rolloutOf, runningOutcome } from '../store/rollout.ts'
 import { clientSpecOf, nameOf, stackObjects } from '../store/stack-objects.ts'
+import { verdictOf } from '../store/verdict.ts'
 import { hasRunWell } from './replace-spec.ts'
 import { hasVersionOf } from './revision-content.ts'
 
@@ -122,16 +123,34 @@ function isUnfinishedMigration(view: StoreView, service: Service): boolean {
 }
 
 /** Updates `unproven`: since the revision ended, a service's version may have been tried, or have run well. */
-export function withUpdatedUnproven(view: StoreView, revision: StackRevision): StackRevision {
+export function withUpdatedUnproven(view: StoreView, revision: StackRevision, nowMs: number): StackRevision {
   const marks = Object.entries(revision.unproven).flatMap(([name, wasTried]) => {
     const service = view.findByName('service', name)
-    if (service === undefined || !hasVersionOf(view, revision, service)) return [[name, wasTried] as const]
+    if (service === undefined) return [[name, wasTried] as const]
+    if (!hasVersionOf(view, revision, service))
+      return isProvenLate(view, revision, service, nowMs) ? [] : [[name, wasTried] as const]
     return lastGoodOf(service) === undefined && !isUnfinishedMigration(view, service)
       ? []
       : [[name, wasTried || replicasOf(service.spec) > 0] as const]
   })
   const unproven = Object.fromEntries(marks)
   return isSameData(unproven, revision.unproven) ? revision : { ...revision, unproven }
+}
+
+/**
+ * Whether the service's version of a superseded revision still serves, and has passed since. That counts only while the
+ * service has no last good spec, because a rollback could otherwise only choose among versions that have failed.
+ */
+function isProvenLate(view: StoreView, revision: StackRevision, service: Service, nowMs: number): boolean {
+  const { spec } = service
+  const good = lastGoodOf(service)
+  if (revision.outcome?.state !== 'superseded' || spec === undefined) return false
+  if (good === undefined || good.spec !== undefined) return false
+  return view.tasksOfService(service.id).some(task => {
+    if (!isTaskServing(task) || verdictOf(view, service, task, nowMs) !== 'passed') return false
+    const asStarted = { ...spec, task: task.spec, endpoint: task.endpoint?.spec, annotations: task.serviceAnnotations }
+    return hasVersionOf(view, revision, { ...service, spec: asStarted })
+  })
 }
 
 /**

@@ -183,6 +183,16 @@ test('a version that had no replicas, and has failed since, is replaced by the o
   assert.deepEqual([shop.images(), shop.service('web').spec?.replicated?.replicas], ['v2 v1', 1])
 })
 
+test('a first version that was replaced before it started, and has served since, is a target', async () => {
+  const shop = await createShop()
+  const web = (image: string) => spec(image, { update: { order: 'start-first' } })
+  await shop.deploy({ api: 'v1', web: web('v1') }, {}, 0)
+  await shop.deploy({ api: 'v1', web: web('bad1') })
+  await shop.update('api', withImage('v2'))
+  await shop.deploy({ api: 'v2', web: web('bad2') }, ROLLS_BACK)
+  assert.deepEqual([shop.images(), shop.states()], ['v2 v1', 'superseded failed succeeded failed succeeded'])
+})
+
 test('a version whose only run has failed is no target', async () => {
   const shop = await createShop()
   const cron = (image: string) => spec(image, { replicated: { replicas: 0 }, task: { restart: { condition: 'none' } } })

@@ -107,7 +107,7 @@ export class StackReconciler implements Reconciler {
 
   /** Advances the newest revision towards its outcome. @returns undefined if other changes may be recorded now */
   #advanceRevision(view: StoreView, stack: Stack, last: StackRevision, nowMs: number): Decision | undefined {
-    const revisions = stack.revisions.map(revision => withUpdatedUnproven(view, revision))
+    const revisions = stack.revisions.map(revision => withUpdatedUnproven(view, revision, nowMs))
     if (revisions.some((revision, at) => revision !== stack.revisions[at])) return write({ ...stack, revisions })
     const adopted = adopt(view, stack, last, nowMs)
     if (adopted !== undefined) return adopted
