@@ -18,8 +18,10 @@ class SleeplessClock extends FakeClock {
   }
 }
 
-/** @param answers by "METHOD PATH"; any other request fails @returns the command's standard output */
-async function stdoutOf(line: string, answers: Readonly<Record<string, unknown>>): Promise<string> {
+type Answers = Readonly<Record<string, unknown>>
+
+/** @param answers by "METHOD PATH"; any other request fails */
+async function runAgainst(line: string, answers: Answers): ReturnType<typeof runLine> {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-news-'))
   const socketPath = join(folder, 'api.sock')
   const server = createServer(({ method, url = '' }, response) => {
@@ -31,12 +33,14 @@ async function stdoutOf(line: string, answers: Readonly<Record<string, unknown>>
   try {
     const environment = { SHOAL_BACKUP_PASSPHRASE: 'correct horse', SHOAL_HOST: `unix://${socketPath}` }
     const words = line.replace('FOLDER', folder).split(' ')
-    return (await runLine(words, { socketPath, environment, clock: new SleeplessClock() })).stdout
+    return await runLine(words, { socketPath, environment, clock: new SleeplessClock() })
   } finally {
     server.close()
     rmSync(folder, { recursive: true })
   }
 }
+
+const stdoutOf = async (line: string, answers: Answers): Promise<string> => (await runAgainst(line, answers)).stdout
 
 const SWARM = { 'GET /swarm': { Spec: { EncryptionConfig: { AutoLockManagers: true } } } }
 const UPDATED = { ...SWARM, 'POST /swarm/update': {} }
@@ -124,6 +128,17 @@ test('a failover waits until the node has put the copy in place', async () => {
   }
   assert.equal(await stdoutOf('volume move --from-copy data', answers), 'data is on node h2\n')
   assert.equal(await stdoutOf('volume move --from-copy --detach data', answers), 'data waits for node h2\n')
+})
+
+test('volume use follows its volume to a new record, and fails if it is gone', async () => {
+  const volume = { ID: 'new', Name: 'data', Node: 'h2', NodeID: 'n2', Epoch: 2, State: 'here' }
+  const use = (Volumes: readonly object[]): ReturnType<typeof runLine> =>
+    runAgainst('volume use data --node h2 --source data.removed', {
+      'POST /shoal/volumes/data/use': { Volumes: [{ ...volume, ID: 'old', Source: 'data.removed' }] },
+      'GET /shoal/volumes': { Volumes },
+    })
+  assert.equal((await use([volume])).stdout, 'data is on node h2\n')
+  assert.match((await use([])).stderr, /volume data was removed meanwhile/)
 })
 
 test('a pushed image is stored only on the managers that have it', async () => {

@@ -87,6 +87,7 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
   const ended = await showProgressUntil(context, matchesAnyId(begun.map(({ ID }) => ID)), volumes =>
     volumes.every(({ Move }) => Move?.ID !== moveId),
   )
+  refuseRemoved(begun, ended)
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
   if (stayed === undefined) return awaitArrival(context, begun)
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
@@ -106,9 +107,11 @@ export async function awaitArrival(context: CliContext, volumes: readonly Sticky
  */
 export async function awaitDataSwitch(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
   const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
-  const ended = await showProgressUntil(context, matchesAnyId(chosen.map(({ ID }) => ID)), volumes =>
-    volumes.every(isOver),
-  )
+  // The record gets a new id if the node reports an earlier `volume rm` only now.
+  const isChosen = ({ Name, NodeID }: StickyVolumeJson): boolean =>
+    chosen.some(each => each.Name === Name && each.NodeID === NodeID)
+  const ended = await showProgressUntil(context, isChosen, volumes => volumes.every(isOver))
+  refuseRemoved(chosen, ended)
   const failed = ended.find(({ Source }) => Source !== undefined)
   if (failed !== undefined) throw transferError(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
   print(context, ended.map(moveResultText).join('\n'))
@@ -139,6 +142,12 @@ export async function awaitVolumesDrained(context: CliContext, nodeId: string): 
     print(context, `These volumes have no service, and stay on the node unless you move them: ${idle.join(', ')}`)
   const left = ended.flatMap(({ NodeID, Problem }) => (NodeID === nodeId ? (Problem ?? []) : []))
   if (left.length > 0) throw transferError(`the node is drained, but not empty: ${left.join('; ')}`)
+}
+
+/** @throws ShoalError `volume-transfer-failed` if none of the awaited volumes is left */
+function refuseRemoved([first]: readonly StickyVolumeJson[], left: readonly StickyVolumeJson[]): void {
+  if (first === undefined || left.length > 0) return
+  throw transferError(`volume ${first.Name} was removed meanwhile; \`shoal volume status\` lists what there is`)
 }
 
 function matchesAnyId(ids: readonly string[]): (volume: StickyVolumeJson) => boolean {

@@ -156,11 +156,24 @@ test('a host that joins anew gets its volume back when its old entry is down; a 
     )
     const report = make('WatchVolumesRequest', { held: { [id]: 1 } })
     world.volumes.inventories.record(nodeId, report)
-    await world.store.update(tx => applyDiskReport(tx, nodeId, report, 0))
+    await world.store.update(tx => applyDiskReport(tx, nodeId, report, world.volumes.context()))
   }
   assert.equal(recordOf(world).nodeId, hostname)
   await loseNode(world, hostname)
   assert.equal(recordOf(world).nodeId, 'anew')
+})
+
+test('the choice of removed data holds, although the node reports the removal after it', async () => {
+  await using world = await withDatabase()
+  await world.scale('db', 0)
+  const { id, nodeId } = recordOf(world)
+  world.report(nodeId, { plain: ['data.removed'] })
+  await world.use({ name: 'data', node: nodeId, source: 'data.removed' })
+  const report = make('WatchVolumesRequest', { removed: [id] })
+  await world.store.update(tx => applyDiskReport(tx, nodeId, report, world.volumes.context()))
+  const record = recordOf(world)
+  assert.deepEqual([record.nodeId, record.source, record.hasData], [nodeId, 'data.removed', true])
+  assert.notEqual(record.id, id)
 })
 
 test('a copy is dropped only while newer data is safe', async () => {

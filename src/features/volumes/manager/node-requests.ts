@@ -15,6 +15,7 @@ import { settingsOf, volumeName } from '../../../api/swarm/volume/volume-labels.
 import { isClosedToTasks, requiredCheckpointMs } from '../../../api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { sameNameVolumeOn, volumesOfNode } from '../../../../manager/store/groups/volume-group.ts'
+import type { VolumeRequestContext } from './move-volume.ts'
 
 /**
  * Lets a task use its volumes on its node. Every start passes here, so a node that has missed a move cannot start a
@@ -83,7 +84,12 @@ export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseR
 }
 
 /** Updates the volume records from a node's report of removed, missing and present data. */
-export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolumesRequest, nowMs: number): void {
+export function applyDiskReport(
+  tx: StoreTx,
+  nodeId: string,
+  report: WatchVolumesRequest,
+  { nowMs, createId }: Pick<VolumeRequestContext, 'nowMs' | 'createId'>,
+): void {
   const { removed, missing, held, checkpoints } = report
   const node = tx.get('node', nodeId)
   if (node === undefined) return
@@ -97,7 +103,7 @@ export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolume
     const checkpointMs = checkpoints[volume.id] ?? knownMs
     const isHeld =
       why === undefined && held[volume.id] === dataEpoch(volume) && checkpointMs >= requiredCheckpointMs(volume)
-    if (removed.includes(volume.id)) tx.remove('volume', volume.id)
+    if (removed.includes(volume.id)) applyRemoval(tx, volume, createId)
     else if (why !== undefined && why !== was) tx.update('volume', { ...volume, missing: why })
     else if (isHeld && checkpointMs > knownMs) tx.update('volume', { ...healthy, checkpointMs })
     else if (isHeld && (was ?? source) !== undefined) tx.update('volume', healthy)
@@ -109,6 +115,17 @@ export function applyDiskReport(tx: StoreTx, nodeId: string, report: WatchVolume
       (reassignToDataNode(tx, volume, { nodeId, epoch }, nowMs) ?? withConflict(tx, volume, node, epoch, nowMs))
     if (corrected !== undefined) tx.update('volume', corrected)
   }
+}
+
+/**
+ * Drops the record of a volume that a user has removed on its node. A `volume use --source` may overtake that report,
+ * so its choice stays. It gets a new record, because the node provides no data for a removed one.
+ */
+function applyRemoval(tx: StoreTx, volume: Volume, createId: () => string): void {
+  tx.remove('volume', volume.id)
+  const { meta: _meta, ...chosen } = volume
+  if (chosen.source !== undefined && chosen.source !== volumeName(volume))
+    tx.create('volume', { ...chosen, id: createId() })
 }
 
 /** Whether the epoch continues the recorded one. One from another restore of the same backup does not. */

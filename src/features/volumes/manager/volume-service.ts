@@ -114,14 +114,14 @@ export class VolumeService implements AsyncDisposable {
   async *watch(requests: AsyncIterable<WatchVolumesRequest>, caller: Caller): AsyncIterable<WatchVolumesResponse> {
     const { first: request } = await splitFirst(requests)
     const nodeId = nodeIdOf(caller)
-    const { store, clock } = this.#deps
+    const { store } = this.#deps
     const hasDiskState = request.removed.length + Object.keys({ ...request.held, ...request.missing }).length > 0
-    const nowMs = clock.nowMs()
+    const context = this.context()
     // Order matters. A node's first report unblocks scheduling, so the store is updated before the inventory. Later
     // reports update the inventory first, so that no task is sent to a volume whose record the report removes.
     if (this.inventories.hasReported(nodeId)) this.inventories.record(nodeId, request)
     if (hasDiskState || store.view().get('node', nodeId)?.hasUnknownVolumes === true)
-      await store.update(tx => applyDiskReport(tx, nodeId, request, nowMs), caller.signal)
+      await store.update(tx => applyDiskReport(tx, nodeId, request, context), caller.signal)
     if (!this.inventories.hasReported(nodeId)) this.inventories.record(nodeId, request)
     yield* this.#watches.follow(nodeId, request, AbortSignal.any([caller.signal, this.#group.signal]))
   }
