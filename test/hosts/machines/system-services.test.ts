@@ -54,8 +54,9 @@ test('ports are served, and NetworkManager configures none of our devices', opti
   assert.doesNotMatch(await sh('docker info 2>&1'), /WARNING.*firewall/)
 })
 
-test('ports are served after reloads and restarts of firewalld and NetworkManager', options, async () => {
+test('ports are served after reloads and restarts of firewalld and NetworkManager', options, async t => {
   const was = await processes()
+  const zone = `firewall-cmd --get-zone-of-interface=br-$(docker network ls -q -f name=own)`
   for (const command of [
     'firewall-cmd --reload',
     'systemctl restart firewalld',
@@ -65,10 +66,12 @@ test('ports are served after reloads and restarts of firewalld and NetworkManage
     'nmcli connection up eth0',
   ]) {
     await sh(command)
+    const beganMs = performance.now()
     await serves(`after ${command}`)
+    // Published ports need no zone, so they answer before the daemon has put the bridges back into it.
+    assert.equal(await eventually(`the zone after ${command}`, WAIT_MS, async () => sh(zone)), 'shoal')
+    t.diagnostic(`${command}: in the zone after ${Math.round(performance.now() - beganMs)} ms`)
   }
-  const zone = `firewall-cmd --get-zone-of-interface=br-$(docker network ls -q -f name=own)`
-  assert.equal(await sh(zone), 'shoal')
   assert.equal(await processes(), was)
 })
 
